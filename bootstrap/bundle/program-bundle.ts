@@ -11,7 +11,6 @@ import {
   createWriteStream,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -19,7 +18,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { Transform } from 'node:stream';
@@ -76,21 +75,17 @@ exec "$here/runtime/node" "$here/dist/quilt-swarm.mjs" "$@"
 export async function packProgram(init: PackProgramInit): Promise<Result<ProgramBundle>> {
   const missing = missingParts(init);
   if (missing.length > 0) return fail(...missing);
-  const staging = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
-  try {
-    writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
-    if (init.extraCas) {
-      mkdirSync(join(staging, dirname(EXTRA_CAS_FILE)));
-      writeFileSync(join(staging, EXTRA_CAS_FILE), init.extraCas);
-    }
-    for (const extra of init.extras) {
-      const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
-      if (problem !== null) return fail(problem);
-    }
-    return await writeArchive(archiveOf(init, staging), init.outPath);
-  } finally {
-    await rm(staging, { recursive: true, force: true });
+  await using staging = await mkdtempDisposable(join(tmpdir(), 'quilt-bundle-'));
+  writeFileSync(join(staging.path, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
+  if (init.extraCas) {
+    mkdirSync(join(staging.path, dirname(EXTRA_CAS_FILE)));
+    writeFileSync(join(staging.path, EXTRA_CAS_FILE), init.extraCas);
   }
+  for (const extra of init.extras) {
+    const problem = await stageExtra(extra, join(staging.path, 'extras', extra.name));
+    if (problem !== null) return fail(problem);
+  }
+  return await writeArchive(archiveOf(init, staging.path), init.outPath);
 }
 
 /** Stages each extra under its name in `folder`: as a link to its folder, or as an export of its git revision. */

@@ -36,9 +36,7 @@ const UNREACHABLE_PERIODS = 2;
 const RETRY_PERIODS = 12;
 
 function ensurePeerSync(state: NodeState, peer: NodeId): PeerSync {
-  const sync = state.sync.peers.get(peer) ?? createPeerSync(state.nowMs);
-  state.sync.peers.set(peer, sync);
-  return sync;
+  return state.sync.peers.getOrInsertComputed(peer, () => createPeerSync(state.nowMs));
 }
 
 /** Records that an author's log has grown, and schedules announcements to all peers except the source. */

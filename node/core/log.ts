@@ -58,8 +58,7 @@ function pushEntry(log: LogState, entries: Entry[], entry: Entry): void {
 
 function bufferPending(log: LogState, entry: Entry): EntryRejection | null {
   if (log.pendingCount >= CORE_LIMITS.pendingEntriesMax) return 'pending-full';
-  const buffered = log.pending.get(entry.author) ?? new Map<number, Entry>();
-  log.pending.set(entry.author, buffered);
+  const buffered = log.pending.getOrInsertComputed(entry.author, () => new Map<number, Entry>());
   const existing = buffered.get(entry.seq);
   if (existing !== undefined) return existing.hash === entry.hash ? null : 'fork';
   buffered.set(entry.seq, entry);
@@ -121,8 +120,7 @@ export function nextHeader(log: LogState, author: NodeId): { author: NodeId; seq
 
 /** Appends a newly sealed local entry, and asserts that it continues the chain. */
 export function appendOwn(log: LogState, entry: Entry): void {
-  const entries = log.authors.get(entry.author) ?? [];
-  log.authors.set(entry.author, entries);
+  const entries = log.authors.getOrInsert(entry.author, []);
   assert(entry.seq === entries.length + 1 && chainRejection(entries, entry) === null, 'a local entry does not continue the local log');
   pushEntry(log, entries, entry);
 }

@@ -126,8 +126,7 @@ const arrivalCache = new WeakMap<ValidScenario, Map<string, Float64Array>>();
 const CACHE_ENTRIES_PER_GROUP = 2;
 
 function arrivalStarts(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Float64Array {
-  const cache = arrivalCache.get(scenario) ?? new Map<string, Float64Array>();
-  arrivalCache.set(scenario, cache);
+  const cache = arrivalCache.getOrInsertComputed(scenario, () => new Map<string, Float64Array>());
   const key = `${group.index}:${commands.map(({ factor, atMs }) => `${factor}@${atMs}`).join()}`;
   const cached = cache.get(key);
   if (cached !== undefined) return cached;

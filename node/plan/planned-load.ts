@@ -77,8 +77,7 @@ const TIMELINES_MAX = 16;
 const timelineCache = new WeakMap<ValidGroup, Map<string, Times>>();
 
 function timelineOf(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Times {
-  const cache = timelineCache.get(group) ?? new Map<string, Times>();
-  timelineCache.set(group, cache);
+  const cache = timelineCache.getOrInsertComputed(group, () => new Map<string, Times>());
   const key = commands.map(({ factor, atMs }) => `${factor}@${atMs}`).join();
   const cached = cache.get(key);
   if (cached !== undefined) return cached;

@@ -51,8 +51,7 @@ function groupShardings({ scenario, plan }: Planned, nodes: number): GroupShardi
   return scenario.groups.map((group) => {
     const shards = shardsByGroup.get(group.index) ?? [];
     const key = canonicalJson(group.constraints);
-    const pool = pools.get(key) ?? { shards: 0 };
-    pools.set(key, pool);
+    const pool = pools.getOrInsertComputed(key, () => ({ shards: 0 }));
     pool.shards += shards.length;
     // Each segment is a process, and is not moved to another node.
     const desiredStripes = group.isSegmented ? nodes : nodes * SHARDS_PER_NODE;

@@ -39,15 +39,11 @@ export function parseFileRequest(text: string): RunFileRequest | null {
 }
 
 async function readPart(path: string, offset: number): Promise<FilePart> {
-  const file = await open(path, 'r').catch(() => null);
+  await using file = await open(path, 'r').catch(() => null);
   if (file === null) return { bytes: new Uint8Array(), sizeBytes: 0 };
-  try {
-    const { size } = await file.stat();
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(PART_BYTES), 0, PART_BYTES, offset);
-    return { bytes: buffer.subarray(0, bytesRead), sizeBytes: size };
-  } finally {
-    await file.close();
-  }
+  const { size } = await file.stat();
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(PART_BYTES), 0, PART_BYTES, offset);
+  return { bytes: buffer.subarray(0, bytesRead), sizeBytes: size };
 }
 
 /** Encodes the file's size, followed by the zstd-compressed part. Reading and compression do not block the event loop. */

@@ -51,8 +51,7 @@ export function derivedFilesOf(files: Pick<ValidationEnvironment, 'read'>, build
   const results = new Map<string, Result<Uint8Array>>();
   const derive = (name: string, build: (builder: Builder) => Result<Uint8Array>): Result<Uint8Array> => {
     const path = derivedPath(name);
-    const result = results.get(path) ?? (builder === undefined ? files.read(path) : build(builder));
-    results.set(path, result);
+    const result = results.getOrInsertComputed(path, () => (builder === undefined ? files.read(path) : build(builder)));
     if (result.ok) builder?.built.set(path, result.value);
     return result;
   };

@@ -119,8 +119,7 @@ function removeMember(service: TargetService, member: Member): void {
 /** Adds an accepted socket to its room. A participant's second socket replaces the first, which is how clients reconnect. */
 export function joinRoom(service: TargetService, meetingId: string, participantId: string, socket: WebSocket): void {
   const member: Member = { participantId, meetingId, socket, rejectedMessages: 0, heardSinceHeartbeat: true };
-  const room = service.rooms.get(meetingId) ?? new Map<string, Member>();
-  service.rooms.set(meetingId, room);
+  const room = service.rooms.getOrInsertComputed(meetingId, () => new Map<string, Member>());
   const previous = room.get(participantId);
   room.set(participantId, member);
   countStart(service.counters.sockets);

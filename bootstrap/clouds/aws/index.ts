@@ -54,9 +54,9 @@ export function createAwsCloud(init: AwsCloudInit): Cloud {
   const aheadMs = new Map<string, number>();
   const callerFor = (region: string): CallEc2 => {
     const onProviderTime: OnProviderTime = (wallMs) => aheadMs.set(region, components.wallNowMs() - wallMs);
-    const caller = callers.get(region) ?? createEc2Caller(withLaunchSettings(sendTo(region, onProviderTime), settings), components, region);
-    callers.set(region, caller);
-    return caller;
+    return callers.getOrInsertComputed(region, () =>
+      createEc2Caller(withLaunchSettings(sendTo(region, onProviderTime), settings), components, region),
+    );
   };
   return {
     async validate(request, earlier = []) {

@@ -51,8 +51,7 @@ export function createGcePolicyCheck({ api, project, projectPath }: GceContext, 
   const responses = new Map<string, Promise<CloudResult<unknown>>>();
   const skipped = new Set<string>();
   async function read<T>(subject: string, options: Omit<GceCallOptions, 'action'>): Promise<T | null> {
-    const pending = responses.get(options.path) ?? api.call({ ...options, action: `${subject} were not checked` });
-    responses.set(options.path, pending);
+    const pending = responses.getOrInsertComputed(options.path, () => api.call({ ...options, action: `${subject} were not checked` }));
     const response = await pending;
     if (response.ok) return response.value as T;
     if (!skipped.has(subject)) printNote(`${response.error.message} (the launch continues; see docs/operate/launch-checks.md)`);

@@ -89,9 +89,7 @@ function createRegionOpener(
       const settings = current.ok ? current.value(region) : current;
       return settings.ok ? settings.value.login : null;
     };
-    const cached = sessions.get(login.url) ?? createKeystoneSessions(login, components, readLogin);
-    sessions.set(login.url, cached);
-    return cached;
+    return sessions.getOrInsertComputed(login.url, () => createKeystoneSessions(login, components, readLogin));
   };
   return (region) => {
     const cached = contexts.get(region);

@@ -36,9 +36,7 @@ const connections = new Map<string, HostConnection>();
 
 export function connectionTo(host: Host, init: ConnectionInit): HostConnection {
   const key = JSON.stringify([init.configPath, host.name, host.user, host.port]);
-  const connection = connections.get(key) ?? new HostConnection(host, init);
-  connections.set(key, connection);
-  return connection;
+  return connections.getOrInsertComputed(key, () => new HostConnection(host, init));
 }
 
 interface Login {

@@ -43,9 +43,7 @@ export function createHostInspector(call: HostCall): InspectHost {
     return { host, error, platform, clockS, clientAddress, missingPrograms: valuesOf('missing'), freeKiB, occupant };
   };
   return (host) => {
-    const inspection = inspections.get(host) ?? inspect(host);
-    inspections.set(host, inspection);
-    return inspection;
+    return inspections.getOrInsertComputed(host, () => inspect(host));
   };
 }
 

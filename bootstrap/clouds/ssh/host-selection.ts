@@ -54,9 +54,7 @@ export function createHostCheck(
   const forwardingChecks = new Map<Host, Promise<CloudError | null>>();
   const forwardingErrorOf = async (host: Host, request: CloudLaunchRequest): Promise<CloudError | null> => {
     if (connect === undefined || !needsForwards(host, request)) return null;
-    const check = forwardingChecks.get(host) ?? checkForwarding(connect(host));
-    forwardingChecks.set(host, check);
-    return check;
+    return forwardingChecks.getOrInsertComputed(host, () => checkForwarding(connect(host)));
   };
   return async (request: CloudLaunchRequest): Promise<CheckedRequest> => {
     const { count, region, arch, runId } = request;

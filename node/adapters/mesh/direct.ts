@@ -105,8 +105,7 @@ export function createDirectChannel({ limits, counters, open, outage }: DirectCh
         counters.refusedOwn += 1;
         return Promise.resolve(false);
       }
-      const outbox = outboxes.get(peer) ?? { queue: [], queuedBytes: 0, stream: null, pumping: false };
-      outboxes.set(peer, outbox);
+      const outbox = outboxes.getOrInsertComputed(peer, () => ({ queue: [], queuedBytes: 0, stream: null, pumping: false }));
       if (outbox.queue.length >= limits.queueMessagesMax || outbox.queuedBytes + bytes.byteLength > limits.queueBytesMax) {
         counters.dropped += 1;
         return Promise.resolve(false);

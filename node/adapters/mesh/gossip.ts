@@ -96,8 +96,7 @@ function createAuthorLimit(authorsMax: number): (author: string, bytes: number, 
   const buckets = new Map<string, TokenBucket>();
   return (author, bytes, nowMs) => {
     if (buckets.size >= authorsMax) buckets.clear();
-    const bucket = buckets.get(author) ?? new TokenBucket(AUTHOR_BYTES_PER_S, AUTHOR_BURST_BYTES, nowMs);
-    buckets.set(author, bucket);
+    const bucket = buckets.getOrInsertComputed(author, () => new TokenBucket(AUTHOR_BYTES_PER_S, AUTHOR_BURST_BYTES, nowMs));
     if (!bucket.hasTokens(nowMs)) return false;
     bucket.spend(Math.max(bytes, MESSAGE_BYTES_MIN));
     return true;

@@ -2,7 +2,7 @@
 // user's code may loop, exit or open sockets, and must not do so in the process of a command or of the console.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempDisposableSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { noteInput } from '../../adapters/whole-file.ts';
@@ -32,30 +32,26 @@ export const OUTPUT_FD = 3;
 const COMPILER_MS_MAX = 120_000;
 
 function runCompiler(folder: string, request: CompileRequest): CompilerOutput {
-  const workFolder = mkdtempSync(join(tmpdir(), 'quilt-compile-'));
-  try {
-    const input: CompilerInput = { ...request, folder, workFolder };
-    const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, COMPILER_COMMAND]);
-    const child = spawnSync(command, args, {
-      ...SURVIVES_HANGUP,
-      cwd: workFolder,
-      // The options of a plug-in may hold secrets, which must not be on a command line.
-      input: JSON.stringify(input),
-      stdio: ['pipe', 'ignore', 'pipe', 'pipe'],
-      timeout: COMPILER_MS_MAX,
-      killSignal: 'SIGKILL',
-      maxBuffer: 4 * BUNDLE_BYTES_MAX,
-    });
-    const output = child.output?.[OUTPUT_FD]?.toString() ?? '';
-    if (output.endsWith('\n')) return JSON.parse(output);
-    const ending = /heap out of memory/.test(String(child.stderr))
-      ? 'it ran out of memory'
-      : (child.error?.message ?? `its process ended with ${child.signal ?? `exit code ${child.status}`}`);
-    const hint = 'the top level of a module runs on every machine; move the work into a function';
-    return { result: fail({ code: 'QUILT_CODE_LOAD', message: `${request.specifier} could not be loaded: ${ending}`, hint }), inputs: [] };
-  } finally {
-    rmSync(workFolder, { recursive: true, force: true });
-  }
+  using workFolder = mkdtempDisposableSync(join(tmpdir(), 'quilt-compile-'));
+  const input: CompilerInput = { ...request, folder, workFolder: workFolder.path };
+  const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, COMPILER_COMMAND]);
+  const child = spawnSync(command, args, {
+    ...SURVIVES_HANGUP,
+    cwd: workFolder.path,
+    // The options of a plug-in may hold secrets, which must not be on a command line.
+    input: JSON.stringify(input),
+    stdio: ['pipe', 'ignore', 'pipe', 'pipe'],
+    timeout: COMPILER_MS_MAX,
+    killSignal: 'SIGKILL',
+    maxBuffer: 4 * BUNDLE_BYTES_MAX,
+  });
+  const output = child.output?.[OUTPUT_FD]?.toString() ?? '';
+  if (output.endsWith('\n')) return JSON.parse(output);
+  const ending = /heap out of memory/.test(String(child.stderr))
+    ? 'it ran out of memory'
+    : (child.error?.message ?? `its process ended with ${child.signal ?? `exit code ${child.status}`}`);
+  const hint = 'the top level of a module runs on every machine; move the work into a function';
+  return { result: fail({ code: 'QUILT_CODE_LOAD', message: `${request.specifier} could not be loaded: ${ending}`, hint }), inputs: [] };
 }
 
 const versionOf = (paths: readonly string[]): string => paths.map((path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0).join();

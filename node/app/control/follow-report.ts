@@ -1,7 +1,7 @@
 // Waits for the end of a run whose seed is gone, and copies the swarm's report into the operator's folder. Every voter
 // is polled, because a voter that knows of a follower stays up after the run until that follower has the files.
 
-import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
@@ -34,24 +34,26 @@ async function requestOffer(client: SwarmClient, voter: Member, runId: string | 
 
 /** Replaces the folder's results only when enough for a full report has arrived. The summary is written last. */
 async function download(offer: Offer, folder: string): Promise<Summary | null> {
-  const staging = mkdtempSync(join(folder, '.fetching-'));
-  try {
-    const request = offer.requestFile;
-    const hasWindows = await fetchReportFiles({ folder: staging, clock: systemClock, request, hasWindows: false, hasArtifactStore: false });
-    const names = readdirSync(staging);
-    if (!names.includes(RUN_FILES.facts) || !(hasWindows || names.includes(RUN_FILES.fetchedAnalysis))) return null;
-    const summary = { ...offer.summary, files: runFileList(folder) };
-    const text = summaryText(summary);
-    relocateFacts(staging, summary.files);
-    // Another command may have stored the report meanwhile, and be reading it.
-    if (readSwarmSummary(folder) !== null) return summary;
-    removeResults(folder);
-    for (const name of names) renameSync(join(staging, name), join(folder, name));
-    writeSummaryTo(folder, summary, text);
-    return summary;
-  } finally {
-    rmSync(staging, { recursive: true, force: true });
-  }
+  using staging = mkdtempDisposableSync(join(folder, '.fetching-'));
+  const request = offer.requestFile;
+  const hasWindows = await fetchReportFiles({
+    folder: staging.path,
+    clock: systemClock,
+    request,
+    hasWindows: false,
+    hasArtifactStore: false,
+  });
+  const names = readdirSync(staging.path);
+  if (!names.includes(RUN_FILES.facts) || !(hasWindows || names.includes(RUN_FILES.fetchedAnalysis))) return null;
+  const summary = { ...offer.summary, files: runFileList(folder) };
+  const text = summaryText(summary);
+  relocateFacts(staging.path, summary.files);
+  // Another command may have stored the report meanwhile, and be reading it.
+  if (readSwarmSummary(folder) !== null) return summary;
+  removeResults(folder);
+  for (const name of names) renameSync(join(staging.path, name), join(folder, name));
+  writeSummaryTo(folder, summary, text);
+  return summary;
 }
 
 export interface FollowInit {
@@ -67,8 +69,7 @@ export async function followReport({ client, runId, resultsFolder, isCancelled }
   // At most one request per voter is pending, and a response that took longer than a poll is still used.
   const pending = new Map<string, Promise<Result<Offer>>>();
   const poll = async (voter: Member): Promise<Result<Offer>> => {
-    const attempt = pending.get(voter.node) ?? requestOffer(client, voter, runId);
-    pending.set(voter.node, attempt);
+    const attempt = pending.getOrInsertComputed(voter.node, () => requestOffer(client, voter, runId));
     const offer = await within(systemClock, POLL_MS, attempt);
     if (offer !== null) pending.delete(voter.node);
     return offer ?? fail();

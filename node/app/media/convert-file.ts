@@ -3,7 +3,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { err } from '../../adapters/terminal.ts';
@@ -51,23 +51,19 @@ export const convertWithFfmpeg: FileConverter = ({ file, localPath, codec, conve
 
 /** Returns the output, or the reason why there is none. */
 function runFfmpeg(conversionArgs: readonly string[], outputName: string): Uint8Array | string {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-convert-'));
-  const output = join(folder, outputName);
-  try {
-    // Without the whitelist, a playlist could make ffmpeg contact other hosts.
-    const ffmpeg = ['ffmpeg', '-nostdin', '-v', 'error', '-protocol_whitelist', 'file', ...conversionArgs, output];
-    const [command = '', ...args] = killedWithParent(ffmpeg);
-    const { status, signal, error, stderr } = spawnSync(command, args, {
-      ...SURVIVES_HANGUP,
-      timeout: CONVERSION_MS_MAX,
-      killSignal: 'SIGKILL',
-    });
-    if (status !== 0) return error?.message ?? (reasonIn(String(stderr)) || `it ended with ${signal ?? status}`);
-    const bytes = readFileSync(output);
-    return bytes.length === 0 ? 'the result is empty' : bytes;
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quilt-convert-'));
+  const output = join(folder.path, outputName);
+  // Without the whitelist, a playlist could make ffmpeg contact other hosts.
+  const ffmpeg = ['ffmpeg', '-nostdin', '-v', 'error', '-protocol_whitelist', 'file', ...conversionArgs, output];
+  const [command = '', ...args] = killedWithParent(ffmpeg);
+  const { status, signal, error, stderr } = spawnSync(command, args, {
+    ...SURVIVES_HANGUP,
+    timeout: CONVERSION_MS_MAX,
+    killSignal: 'SIGKILL',
+  });
+  if (status !== 0) return error?.message ?? (reasonIn(String(stderr)) || `it ended with ${signal ?? status}`);
+  const bytes = readFileSync(output);
+  return bytes.length === 0 ? 'the result is empty' : bytes;
 }
 
 /** The first error names the cause, and the later ones only its consequences. */

@@ -119,8 +119,7 @@ export function createStepRenderer(style: Style, groupWidth: number, columns: nu
     };
     for (const event of events.filter(isShown)) {
       if (event.kind === 'request-end' || (event.group !== null && event.kind !== 'result')) {
-        const collector = collectors.get(event.group) ?? new StepCollector();
-        collectors.set(event.group, collector);
+        const collector = collectors.getOrInsertComputed(event.group, () => new StepCollector());
         collector.add(event);
         continue;
       }

@@ -35,8 +35,7 @@ export function chargesOf({ groups }: WindowBatch, accountNameOf = (node: NodeId
 }
 
 export function charge({ accounts }: ReplicaState, voter: NodeId, charges: Charges): void {
-  const account = accounts.get(voter) ?? new Map<NodeId, number>();
-  accounts.set(voter, account);
+  const account = accounts.getOrInsertComputed(voter, () => new Map<NodeId, number>());
   for (const [author, bytes] of charges) account.set(author, (account.get(author) ?? 0) + bytes);
 }
 

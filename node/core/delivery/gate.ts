@@ -35,8 +35,7 @@ export function checkArrival(
   nowMs: number,
 ): string | null {
   if (role === null) return NON_MEMBER;
-  const bucket = gate.get(from) ?? new TokenBucket(BYTES_PER_S, BURST_BYTES, nowMs);
-  gate.set(from, bucket);
+  const bucket = gate.getOrInsertComputed(from, () => new TokenBucket(BYTES_PER_S, BURST_BYTES, nowMs));
   if (!bucket.hasTokens(nowMs)) return OVER_LIMIT;
   bucket.spend(Math.max(CHARGE_BYTES_MIN, bytes));
   if (type === undefined) return 'malformed-delivery';

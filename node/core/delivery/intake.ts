@@ -37,7 +37,7 @@ const GRANT_MS = 2000;
 const TYPICAL_WINDOW_BYTES = 11 * 1024;
 
 function ensureAuthorState({ intake, nowMs }: ReplicaState, node: NodeId): AuthorState {
-  const author = intake.authors.get(node) ?? {
+  const author = intake.authors.getOrInsertComputed(node, () => ({
     pending: new Set(),
     pendingBytes: 0,
     windowBytes: TYPICAL_WINDOW_BYTES,
@@ -45,8 +45,7 @@ function ensureAuthorState({ intake, nowMs }: ReplicaState, node: NodeId): Autho
     refilledMs: nowMs,
     spentBytes: 0,
     hasExceededBudget: false,
-  };
-  intake.authors.set(node, author);
+  }));
   author.allowanceBytes = Math.min(ALLOWANCE_BYTES_MAX, author.allowanceBytes + (nowMs - author.refilledMs) * ALLOWANCE_BYTES_PER_MS);
   author.refilledMs = nowMs;
   return author;

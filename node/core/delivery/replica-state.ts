@@ -137,9 +137,7 @@ export interface ReplicaEffects {
 }
 
 export function logOf({ logs }: ReplicaState, origin: BatchOrigin): OriginLog {
-  const log = logs.get(origin) ?? { endBytes: [0], received: 0 };
-  logs.set(origin, log);
-  return log;
+  return logs.getOrInsertComputed(origin, () => ({ endBytes: [0], received: 0 }));
 }
 
 export const storedCount = ({ logs }: ReplicaState, origin: BatchOrigin): number => (logs.get(origin)?.endBytes.length ?? 1) - 1;

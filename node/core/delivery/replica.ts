@@ -48,8 +48,7 @@ export function applyBatch(state: ReplicaState, batch: WindowBatch): ProvenWindo
       continue;
     }
     for (const window of group) {
-      const held = state.held.get(window.node) ?? createNumberSet();
-      state.held.set(window.node, held);
+      const held = state.held.getOrInsertComputed(window.node, () => createNumberSet());
       addNumber(held, window.frame.number);
     }
     counted.push(group);

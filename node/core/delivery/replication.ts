@@ -46,9 +46,7 @@ const isPeerAlive = ({ nowMs }: ReplicaState, peer: ReplicaPeer): boolean => now
 const peerBatchCount = (peer: ReplicaPeer, origin: BatchOrigin): number => peer.progress?.have[origin] ?? 0;
 
 function ensurePeer(state: ReplicaState, node: NodeId): ReplicaPeer {
-  const peer = state.peers.get(node) ?? createPeer(state.config.incarnation, state.nowMs);
-  state.peers.set(node, peer);
-  return peer;
+  return state.peers.getOrInsertComputed(node, () => createPeer(state.config.incarnation, state.nowMs));
 }
 
 const isSource = (state: ReplicaState, node: NodeId, peer: ReplicaPeer): boolean =>

@@ -26,9 +26,7 @@ interface TroubleFacts {
 const CRASH_MESSAGE = 'crashed and restarted';
 
 function recordOf({ troubles }: TroubleFacts, node: NodeId): NodeTroubles {
-  const record = troubles.get(node) ?? { preflight: null, preflightCount: 0, incidents: [], crashes: null };
-  troubles.set(node, record);
-  return record;
+  return troubles.getOrInsertComputed(node, () => ({ preflight: null, preflightCount: 0, incidents: [], crashes: null }));
 }
 
 export function hasRoomForTrouble({ troubles }: TroubleFacts, node: NodeId, isPreflight: boolean): boolean {

@@ -36,8 +36,7 @@ export class TrackDelivery {
     const current = new Map<string, Expectation>();
     for (const { stream, mid, ratio } of tracks) {
       const key = `${stream} ${mid}`;
-      const expectation = current.get(key) ?? earlier?.get(key) ?? this.#expectations.open(stream, WITHIN_MS);
-      current.set(key, expectation);
+      const expectation = current.getOrInsertComputed(key, () => earlier?.get(key) ?? this.#expectations.open(stream, WITHIN_MS));
       if (ratio === 'paused') expectation.suspend();
       else if (ratio !== 'unknown') expectation.measure(ratio);
     }

@@ -59,14 +59,12 @@ export function createOffers(options: H323Options, streams: Required<CallStreamO
     },
     /** Returns the local media for the given ports. The object is cached, so that the stack encodes it only once. */
     forPorts(ports: MediaPorts): H323LocalMedia {
-      const offer = offersByPorts.get(ports) ?? {
+      return offersByPorts.getOrInsertComputed(ports, () => ({
         audio: toLocalStream(audio, ports.audio),
         video: toLocalStream(video, ports.video),
         content: toLocalStream(content, ports.content),
         hasTelephoneEvents: options.media.dtmf === 'rfc4733',
-      };
-      offersByPorts.set(ports, offer);
-      return offer;
+      }));
     },
   };
 }

@@ -63,9 +63,7 @@ async function prepare(group: GroupContext<K6Options>): Promise<EndpointFactory>
   const segments = new Map<number, Segment>();
   const hookSeries: Series[] = [];
   const segmentOf = (partition: EndpointPartition): Segment => {
-    const segment = segments.get(partition.stripe) ?? new Segment(group, partition);
-    segments.set(partition.stripe, segment);
-    return segment;
+    return segments.getOrInsertComputed(partition.stripe, () => new Segment(group, partition));
   };
   return {
     prepareSegment: (partition) => segmentOf(partition).paused,

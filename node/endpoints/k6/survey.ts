@@ -2,7 +2,7 @@
 // machine with the whole environment, as in plain k6. Only the variables that it reads become part of the run.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -32,25 +32,21 @@ globalThis.__ENV = new Proxy(__ENV, {
 
 /** The result is incomplete if the script has an error, which the validation of the scenario then reports. */
 export function surveyScript(program: string, path: string, environment: Readonly<Record<string, string>>): Survey {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-k6-'));
-  try {
-    const observerPath = join(folder, 'observer.js');
-    writeFileSync(observerPath, OBSERVER_SOURCE);
-    const [observer, script] = [observerPath, resolve(path)].map((file) => JSON.stringify(pathToFileURL(file)));
-    const input = `import ${observer}; export * from ${script}; export default function () {}`;
-    const args = ['archive', '--include-system-env-vars', '--exclude-env-vars', '--archive-out=-', ...LOG_FLAGS, '-'];
-    const { status, stdout, stderr } = spawnSync(program, args, {
-      ...SURVIVES_HANGUP,
-      cwd: dirname(path),
-      env: k6Environment(environment),
-      input,
-      ...CALL_LIMITS,
-    });
-    const observed = parseLogLines(stderr).flatMap(({ msg }) => (msg.startsWith(READ_PREFIX) ? msg.slice(READ_PREFIX.length) : []));
-    const sources = status === 0 ? sourceTextsOf(stdout) : [readFileSync(path, 'latin1')];
-    const { names, isIndirect } = variablesIn(sources.filter((source) => source !== OBSERVER_SOURCE));
-    return { variables: { names: [...names, ...observed], isIndirect }, options: status === 0 ? metadataOf(stdout).options : {} };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quilt-k6-'));
+  const observerPath = join(folder.path, 'observer.js');
+  writeFileSync(observerPath, OBSERVER_SOURCE);
+  const [observer, script] = [observerPath, resolve(path)].map((file) => JSON.stringify(pathToFileURL(file)));
+  const input = `import ${observer}; export * from ${script}; export default function () {}`;
+  const args = ['archive', '--include-system-env-vars', '--exclude-env-vars', '--archive-out=-', ...LOG_FLAGS, '-'];
+  const { status, stdout, stderr } = spawnSync(program, args, {
+    ...SURVIVES_HANGUP,
+    cwd: dirname(path),
+    env: k6Environment(environment),
+    input,
+    ...CALL_LIMITS,
+  });
+  const observed = parseLogLines(stderr).flatMap(({ msg }) => (msg.startsWith(READ_PREFIX) ? msg.slice(READ_PREFIX.length) : []));
+  const sources = status === 0 ? sourceTextsOf(stdout) : [readFileSync(path, 'latin1')];
+  const { names, isIndirect } = variablesIn(sources.filter((source) => source !== OBSERVER_SOURCE));
+  return { variables: { names: [...names, ...observed], isIndirect }, options: status === 0 ? metadataOf(stdout).options : {} };
 }

@@ -79,8 +79,10 @@ export class SippStatistics implements SippTotals {
     const ms = Number(time);
     if (time === '' || name === '' || !Number.isFinite(ms) || ms < 0) return;
     const key = this.#timers.has(name) || this.#timers.size < TIMERS_MAX ? name.slice(0, 32) : 'other';
-    const timer = this.#timers.get(key) ?? { trend: this.#recorder.trend('sipp_response_time', { timer: key }), count: 0 };
-    this.#timers.set(key, timer);
+    const timer = this.#timers.getOrInsertComputed(key, () => ({
+      trend: this.#recorder.trend('sipp_response_time', { timer: key }),
+      count: 0,
+    }));
     timer.trend.record(ms);
     timer.count++;
   }

@@ -107,8 +107,7 @@ export class DataMessages {
     const rate = ratesByGroup.get(publisher.replace(/-\d+$/, '')) ?? 0;
     if (route !== 'room' || rate === 0 || this.#sendersSinceMs === null) return;
     const nowMs = this.#visit.clock.nowMs();
-    const sinceMs = this.#sendersSinceMs.get(publisher) ?? nowMs;
-    this.#sendersSinceMs.set(publisher, sinceMs);
+    const sinceMs = this.#sendersSinceMs.getOrInsert(publisher, nowMs);
     // A sender that leaves sooner may never have sent a message.
     const dueMs = sinceMs + 1000 / rate;
     if (nowMs >= dueMs + OVERDUE_MS) this.#expectFirst(dueMs);

@@ -182,12 +182,9 @@ export class HttpLoader implements HlsLoader {
 const compressedFields = new WeakMap<readonly string[], readonly string[]>();
 
 function withCompression(fields: readonly string[]): readonly string[] {
-  let extended = compressedFields.get(fields);
-  if (extended === undefined) {
-    extended = fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
-    compressedFields.set(fields, extended);
-  }
-  return extended;
+  return compressedFields.getOrInsertComputed(fields, () =>
+    fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'],
+  );
 }
 
 interface ResponseDefect {

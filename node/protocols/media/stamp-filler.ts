@@ -59,7 +59,5 @@ const stampableScripts = new WeakMap<PacketScript, PacketScript>();
 export function stampableScriptOf(script: PacketScript, { addsFiller, stampIntervalMs }: Camera): PacketScript {
   if (!script.isClip || !(addsFiller || script.isMarked)) return script;
   // The groups of the marked clip are played in any order, so each needs its own filler.
-  const stampable = stampableScripts.get(script) ?? addFillers(script, script.isMarked ? COLOR_MS : stampIntervalMs);
-  stampableScripts.set(script, stampable);
-  return stampable;
+  return stampableScripts.getOrInsertComputed(script, () => addFillers(script, script.isMarked ? COLOR_MS : stampIntervalMs));
 }

@@ -147,9 +147,7 @@ const PTIME_STEP_MS = 10;
 export function createScriptSelector(configured: GeneratedOptions, readFile: (path: string) => Uint8Array): ScriptSelector {
   const files = new Map<string, Uint8Array>();
   const read = (path: string): Uint8Array => {
-    const bytes = files.get(path) ?? readFile(path);
-    files.set(path, bytes);
-    return bytes;
+    return files.getOrInsertComputed(path, () => readFile(path));
   };
   const defaults = scriptsOf(configured, read);
   const options: Exclude<GeneratedOptions, 'audio-80k'> = configured === 'audio-80k' ? { codec: 'PCMU', packetTime: 20 } : configured;

@@ -100,8 +100,7 @@ export class WorkerMeetings {
     const firstId = firstMemberId(planned.groupIndex, planned.endpointIndex);
     const id = Array.from({ length: CALLS_PER_ENDPOINT }, (_, index) => firstId + index).find((each) => !this.#members.has(each));
     if (meetingIndex < 0 || id === undefined) return null;
-    const meeting = this.#meetings.get(meetingIndex) ?? new MeetingLog();
-    this.#meetings.set(meetingIndex, meeting);
+    const meeting = this.#meetings.getOrInsertComputed(meetingIndex, () => new MeetingLog());
     meeting.localMembers++;
     const video = call.video && this.#video && { ...this.#video.verificationOf(planned.groupIndex, recorder), call: call.video };
     const membership: Membership = {
@@ -198,8 +197,7 @@ export class WorkerMeetings {
     const verify = scenario.meetings?.verify;
     const group = scenario.groups[groupIndex];
     if (verify === undefined || group === undefined) return null;
-    const series = this.#series.get(recorder) ?? createMeetingSeries(recorder, scenario.groups);
-    this.#series.set(recorder, series);
+    const series = this.#series.getOrInsertComputed(recorder, () => createMeetingSeries(recorder, scenario.groups));
     const plannedCount = group.load.unit === 'endpoints' ? curvePeak(group.load.segments) : 0;
     return { ...verify, series, isSampled: isInOpusSample(endpointIndex, plannedCount, verify.sample) };
   }

@@ -37,8 +37,7 @@ export class WorkerVideo {
   verificationOf(groupIndex: number, recorder: Recorder): Omit<VideoVerification, 'call' | 'seeing'> {
     const { video, maxDelay } = this.#verify;
     const view = typeof video === 'object' ? video[this.#scenario.groups[groupIndex]?.name ?? ''] : video || undefined;
-    const series = this.#series.get(recorder) ?? createVideoSeries(recorder);
-    this.#series.set(recorder, series);
+    const series = this.#series.getOrInsertComputed(recorder, () => createVideoSeries(recorder));
     return {
       view,
       series,

@@ -49,8 +49,7 @@ const sharedByClock = new WeakMap<Clock, ReturnType<typeof createShared>>();
 
 /** Returns the peer connections of one group in one worker. */
 export function openPeers({ clock, recorder, health, admitTarget, onPair, trace }: PeersInit) {
-  const shared = sharedByClock.get(clock) ?? createShared(clock);
-  sharedByClock.set(clock, shared);
+  const shared = sharedByClock.getOrInsertComputed(clock, () => createShared(clock));
   shared.users++;
   const { links, schedule } = shared;
   const { all, of: seriesOf } = seriesByTransport(recorder, createPeerSeries);

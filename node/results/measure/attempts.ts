@@ -52,8 +52,7 @@ export type Attempts = Map<string, GroupAttempts>;
 const roundDown = (atMs: number, stepMs: number): number => Math.floor(atMs / stepMs) * stepMs;
 
 function addValue({ dimensions }: GroupAttempts, { dimension, scope = '', value }: AttemptLabel, tally: AttemptTally, atMs: number): void {
-  const counted: DimensionTallies = dimensions.get(dimension) ?? { size: 0, scopes: new Map(), firstMs: new Map() };
-  dimensions.set(dimension, counted);
+  const counted: DimensionTallies = dimensions.getOrInsertComputed(dimension, () => ({ size: 0, scopes: new Map(), firstMs: new Map() }));
   if (counted.size > RUN_VALUES_MAX) return;
   if (!counted.scopes.get(scope)?.has(value)) counted.size += 1;
   addToTallies(counted.scopes, scope, value, tally);
@@ -79,7 +78,7 @@ export function addAttemptRow(all: Attempts, node: NodeId, startMs: number, { me
   const unit = ATTEMPT_UNITS.find((known) => known === tags.unit);
   const key = `${group} ${unit}`;
   if (unit === undefined || (all.size >= GROUPS_MAX && !all.has(key))) return;
-  const totals: GroupAttempts = all.get(key) ?? {
+  const totals: GroupAttempts = all.getOrInsertComputed(key, () => ({
     group,
     unit,
     attempts: 0,
@@ -88,8 +87,7 @@ export function addAttemptRow(all: Attempts, node: NodeId, startMs: number, { me
     rowSquares: 0,
     dimensions: new Map(),
     failureTimes: { stepMs: SECOND_MS, counts: new Map() },
-  };
-  all.set(key, totals);
+  }));
   if (metric === ATTEMPT_ROW.squares && data.kind === 'counter') totals.squares += data.sum;
   if (metric === ATTEMPT_ROW.rowSquares && data.kind === 'counter') totals.rowSquares += data.sum;
   // Windows that are merged begin in the same second.

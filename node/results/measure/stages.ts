@@ -53,12 +53,10 @@ export function addToStages(tallies: StageTallies, rules: RequestRules, stageOf:
     const stage = rules.has(metric) ? stageOf(tags) : undefined;
     if (stage === undefined || stage.index >= STAGES_MAX || data.kind === 'gauge') continue;
     const key = stageKey(stage.fromMs, tags.group ?? '');
-    const kinds = tallies.get(key) ?? new Map<string, RequestTally>();
-    tallies.set(key, kinds);
+    const kinds = tallies.getOrInsertComputed(key, () => new Map<string, RequestTally>());
     for (const rule of rules.get(metric) ?? []) {
       if (rule.rows.isReceived || requestName(rule, tags) === null) continue;
-      const tally = kinds.get(rule.latency) ?? createRequestTally();
-      kinds.set(rule.latency, tally);
+      const tally = kinds.getOrInsertComputed(rule.latency, () => createRequestTally());
       if (data.kind !== 'trend') addSums(tally, rule.part, data);
       else if (rule.part === 'latency') mergeEncoded(tally.latency, data.histogram, data);
     }

@@ -64,8 +64,7 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
   let isFolderSynced = false;
 
   const indexBatch = ({ origin }: WindowBatch, recordBytes: number): void => {
-    const originPositions = positions.get(origin) ?? [];
-    positions.set(origin, originPositions);
+    const originPositions = positions.getOrInsert(origin, []);
     originPositions.push(sizeBytes);
     sizeBytes += recordBytes;
   };

@@ -58,8 +58,7 @@ export class OutputFiles {
   /** Duplicate windows are ignored. */
   add(node: NodeId, window: Window): void {
     if (this.#files.length === 0 || this.#isFinished) return;
-    const seen = this.#seen.get(node) ?? createNumberSet();
-    this.#seen.set(node, seen);
+    const seen = this.#seen.getOrInsertComputed(node, () => createNumberSet());
     if (!addNumber(seen, window.number)) return;
     const { clock, state } = this.#init;
     const run = this.#init.run();

@@ -42,8 +42,7 @@ export function withRequestNames<Written extends WrittenStep>(journey: readonly 
     const { request, step } = written;
     const base = baseNameOf(written, isVariable);
     const key = stepText([request.method, base, step.url, ...BODY_KEYS.map((body) => step[body])]);
-    const variant = variants.get(key) ?? { base, fields: fieldsOf(step), details: [] };
-    variants.set(key, variant);
+    const variant = variants.getOrInsertComputed(key, () => ({ base, fields: fieldsOf(step), details: [] }));
     return { written, variant };
   });
   const namesakes = (): Variant[][] => [...Map.groupBy(variants.values(), nameOf).values()].filter(({ length }) => length > 1);

@@ -320,8 +320,7 @@ export class ValueCorrelator {
   #variable(name: string, value: string | number, filter = ''): string {
     const baseName = name.toLowerCase() === 'authorization' ? 'token' : name;
     const key = JSON.stringify([baseName, value]);
-    const uniqueName = this.#variableNames.get(key) ?? this.#nameVariable(baseName);
-    this.#variableNames.set(key, uniqueName);
+    const uniqueName = this.#variableNames.getOrInsertComputed(key, () => this.#nameVariable(baseName));
     this.secrets.set(uniqueName, value);
     return `\${vars.${uniqueName}${filter}}`;
   }

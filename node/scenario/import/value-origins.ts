@@ -116,8 +116,7 @@ export class ValueOrigins {
   }
 
   #add(origin: Origin): void {
-    const origins = this.#origins.get(origin.value) ?? [];
-    this.#origins.set(origin.value, origins);
+    const origins = this.#origins.getOrInsert(origin.value, []);
     const alike = origins.filter(({ name, subject }) => name === origin.name && subject === origin.subject);
     if (!origin.isResult && alike.length >= ORIGINS_MAX / 4) return;
     if (origins.length === ORIGINS_MAX)

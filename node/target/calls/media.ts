@@ -72,8 +72,10 @@ export class MediaHub {
 
   join(stream: TargetMediaStream): void {
     stream.isJoined = true;
-    const meeting = this.#meetings.get(stream.owner.meetingId) ?? new MeetingMedia(this.#newRing(stream.owner.meetingId));
-    this.#meetings.set(stream.owner.meetingId, meeting);
+    const meeting = this.#meetings.getOrInsertComputed(
+      stream.owner.meetingId,
+      () => new MeetingMedia(this.#newRing(stream.owner.meetingId)),
+    );
     meeting.streams.add(stream);
     if (stream.plan.kind === 'video') meeting.ring?.add(stream);
     this.#updateMixing(stream);

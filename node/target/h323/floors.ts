@@ -16,8 +16,7 @@ export class Floors {
   readonly #floors = new WeakMap<TargetMeeting, Floor>();
 
   enter(meeting: TargetMeeting, member: Member): void {
-    const floor = this.#floors.get(meeting) ?? { members: new Set(), presenter: null };
-    this.#floors.set(meeting, floor);
+    const floor = this.#floors.getOrInsertComputed(meeting, () => ({ members: new Set(), presenter: null }));
     floor.members.add(member);
     if (floor.presenter !== null) member.setContent(true);
   }

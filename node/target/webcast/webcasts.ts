@@ -45,8 +45,7 @@ export class Webcasts {
     const key = headers['sec-websocket-key'] ?? '';
     const isValid = method === 'GET' && headers['sec-websocket-version'] === '13' && /^[\w+/]{22}==$/.test(key);
     if (!isValid || headers.upgrade?.toLowerCase() !== 'websocket') return 400;
-    const webcast = this.#byId.get(id) ?? new Webcast(this.#service, id);
-    this.#byId.set(id, webcast);
+    const webcast = this.#byId.getOrInsertComputed(id, () => new Webcast(this.#service, id));
     const { viewers } = this.#service.counters.webcasts;
     const slot = viewers.total % SLOTS;
     const viewer = new WebcastViewer(viewerId, webcast, slot, socket, this, this.#service.options.messageBytesMax);

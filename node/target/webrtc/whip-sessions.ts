@@ -105,8 +105,7 @@ export class WhipSessions {
   }
 
   #enter(room: string, direction: MediaLineDirection, connection: ServerPeerConnection): void {
-    const whipRoom = this.#rooms.get(room) ?? { in: new Set(), out: new Set() };
-    this.#rooms.set(room, whipRoom);
+    const whipRoom = this.#rooms.getOrInsertComputed(room, () => ({ in: new Set(), out: new Set() }));
     whipRoom[direction].add(connection);
     this.#connectViewers(whipRoom, direction === 'in' ? whipRoom.out : [connection]);
   }

@@ -201,9 +201,7 @@ export class WebDriverSession {
   }
 
   #tab(handle: unknown): PromiseWithResolvers<Page> {
-    const tab = this.#tabs.get(handle) ?? Promise.withResolvers<Page>();
-    this.#tabs.set(handle, tab);
-    return tab;
+    return this.#tabs.getOrInsertComputed(handle, () => Promise.withResolvers<Page>());
   }
 
   async #openWindow(command: WebDriverCommand): Promise<WebDriverResponse> {

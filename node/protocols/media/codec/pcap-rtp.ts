@@ -64,8 +64,7 @@ export function readRtpStream(bytes: Uint8Array, { isVideo, rankOf }: RtpStreamP
     const packet = parseRtp(datagram);
     if (packet === null) continue;
     const key = `${packet.ssrc} ${packet.payloadType} ${packet.sourcePort} ${packet.destinationPort}`;
-    const packets = streams.get(key) ?? [];
-    streams.set(key, packets);
+    const packets = streams.getOrInsert(key, []);
     packets.push(packet);
   }
   const sizeOf = ({ packets }: CapturedStream): number =>

@@ -127,8 +127,7 @@ function resample(source: Int16Array, rateHz: number): Int16Array {
   const result = new Int16Array(Math.floor((source.length * SPEECH_RATE_HZ) / rateHz));
   for (let n = 0; n < result.length; n++) {
     const phase = (n * rateHz) % SPEECH_RATE_HZ;
-    const filter = filters.get(phase) ?? lowPass(halfWidth, phase / SPEECH_RATE_HZ, rateHz);
-    filters.set(phase, filter);
+    const filter = filters.getOrInsertComputed(phase, () => lowPass(halfWidth, phase / SPEECH_RATE_HZ, rateHz));
     const first = (n * rateHz - phase) / SPEECH_RATE_HZ - halfWidth;
     let sum = 0;
     for (let tap = Math.max(0, -first); tap < filter.length && first + tap < source.length; tap++) {

@@ -176,13 +176,11 @@ const toneScripts = new WeakMap<PacketScript, PacketScript>();
 function withoutNoise(script: PacketScript): PacketScript {
   const { codec, cycleMs, isPattern } = script;
   if (!isPattern || (codec !== 'opus' && codec !== 'G722') || !canCarryMark(codec, cycleMs)) return script;
-  const toneScript = toneScripts.get(script) ?? {
+  return toneScripts.getOrInsertComputed(script, () => ({
     ...script,
     isPattern: false,
     packets: script.packets.map((packet) => ({ ...packet, ...tonePacket(codec, cycleMs, packet.payload.length) })),
-  };
-  toneScripts.set(script, toneScript);
-  return toneScript;
+  }));
 }
 
 /** Classifies the script of a member of a verified meeting, whose generated audio is one repeated packet. */
@@ -216,7 +214,7 @@ function withStampedTone(script: PacketScript): PacketScript {
   const pattern = script.packets[0] as ScriptPacket;
   const tone = withoutNoise(script).packets[0] as ScriptPacket;
   if (tone === pattern || tone.payload.length !== pattern.payload.length) return script;
-  const toneScript = stampedToneScripts.get(script) ?? {
+  return stampedToneScripts.getOrInsertComputed(script, () => ({
     ...script,
     isPattern: false,
     cycleMs: STAMPED_CYCLE_PACKETS * cycleMs,
@@ -226,9 +224,7 @@ function withStampedTone(script: PacketScript): PacketScript {
       dueMs: index * cycleMs,
       timestamp: index * cycleTicks,
     })),
-  };
-  stampedToneScripts.set(script, toneScript);
-  return toneScript;
+  }));
 }
 
 /** Returns what a member of a meeting sends. The Opus pattern decodes to almost nothing, which would hide a silent mixer. */

@@ -86,8 +86,7 @@ function patchesOf(frames: readonly ColorFrame[]): Patch[] {
     const changes = changesAt(frames, pixel);
     if (changes.length === 0) continue;
     const series = changes.map(({ color }) => color).join('');
-    const patch = patches.get(series) ?? { changes, pixels: [] };
-    patches.set(series, patch);
+    const patch = patches.getOrInsertComputed(series, () => ({ changes, pixels: [] }));
     patch.pixels.push(pixel);
   }
   return [...patches.values()].sort((one, other) => other.pixels.length - one.pixels.length);

@@ -156,9 +156,7 @@ export class LinkPaths {
   /** Returns the link's socket at a local address. Rejects with a socket error. */
   socketAt(host: string, isShared = this.#isShared): Promise<IceBase> {
     const key = `${host} ${isShared}`;
-    const socket = this.#sockets.get(key) ?? this.#init.ports.acquire(host, isShared).then((base) => this.adopt(base));
-    this.#sockets.set(key, socket);
-    return socket;
+    return this.#sockets.getOrInsertComputed(key, () => this.#init.ports.acquire(host, isShared).then((base) => this.adopt(base)));
   }
 
   /** Takes ownership of a base, which is released with the link. */

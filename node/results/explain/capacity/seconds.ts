@@ -39,8 +39,7 @@ function countRequests({ series }: Window, rules: RequestRules): { successful: n
   for (const { metric, tags, data } of series) {
     for (const rule of rules.get(metric) ?? []) {
       if (data.kind === 'gauge' || requestName(rule, tags) === null) continue;
-      const sums = kinds.get(rule.rows) ?? { answered: 0, counted: 0, judged: 0, failed: 0 };
-      kinds.set(rule.rows, sums);
+      const sums = kinds.getOrInsertComputed(rule.rows, () => ({ answered: 0, counted: 0, judged: 0, failed: 0 }));
       if (data.kind === 'trend') {
         sums.answered += data.count;
         sumMs += data.sum;

@@ -236,9 +236,7 @@ export class GroupAccount {
   }
 
   downtime(row: StreamDelivery): Downtime {
-    const downtime = this.#downtimes.get(row.stream) ?? this.#downtimeOf(row);
-    this.#downtimes.set(row.stream, downtime);
-    return downtime;
+    return this.#downtimes.getOrInsertComputed(row.stream, () => this.#downtimeOf(row));
   }
 
   /**

@@ -74,8 +74,7 @@ function collectRows(aggregate: Aggregate, rules: RequestRules): RequestTotals[]
       if (name === null || series.kind === 'gauge') continue;
       const group = series.tags.group ?? '';
       const key = `${rule.type}\u001f${name}\u001f${group}`;
-      const row = found.get(key) ?? { rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 };
-      found.set(key, row);
+      const row = found.getOrInsertComputed(key, () => ({ rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 }));
       if (series.tags.overflow !== undefined && name === requestName(rule, rule.rows.where ?? {})) row.hasOverflow = true;
       if (series.kind !== 'trend') addSums(row, rule.part, series);
       else if (rule.part === 'latency') row.latencies.push(series.histogram);

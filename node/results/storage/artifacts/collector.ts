@@ -229,9 +229,7 @@ function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, comp
      */
     sink(path: string): ArtifactSink {
       assert(validateKey(path) === null, `a sink name must be a valid key: ${path}`);
-      const sink = sinks.get(path) ?? components.createSink(path);
-      sinks.set(path, sink);
-      return sink;
+      return sinks.getOrInsertComputed(path, () => components.createSink(path));
     },
     counters,
     /**

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, mkdtemp, open, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, open, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { type StoreProblem, type StoreResult, storeFailure, storeOk } from './store.ts';
@@ -98,10 +98,6 @@ export function localFileProblem(error: unknown, path: string): StoreProblem {
 
 /** Passes an empty folder to `action`, and deletes it afterward. */
 export async function withTempFolder<T>(action: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), 'quilt-store-'));
-  try {
-    return await action(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'quilt-store-'));
+  return await action(folder.path);
 }

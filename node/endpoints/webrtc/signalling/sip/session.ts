@@ -72,8 +72,7 @@ export class SipSession implements SignalingSession {
     const { options, account, stack } = this.#group;
     const { client, kept } = this.#host;
     const { auth } = account;
-    const instanceId = kept.get(INSTANCE_ID_KEY) ?? randomUUID();
-    kept.set(INSTANCE_ID_KEY, instanceId);
+    const instanceId = kept.getOrInsertComputed(INSTANCE_ID_KEY, () => randomUUID());
     this.#connection = stack.attach(
       { url, instanceId, viaTransport: options.viaTransport, send: (message) => this.#send(message) },
       {
