@@ -23,6 +23,7 @@ import {
 } from '../../results/judge/compare/server-series.ts';
 import { isAfterWarmUp } from '../../results/measure/aggregate.ts';
 import { summarizeRequests } from '../../results/measure/sections/request-rows.ts';
+import { windowCountOf } from '../../results/measure/sections/run.ts';
 import { mergeWithSaved } from '../../results/measure/sources/shared/saved-readings.ts';
 import { partAfterWarmUp } from '../../results/measure/warm-up.ts';
 import { metricUnitSchema } from '../../results/schemas/metrics.ts';
@@ -33,7 +34,7 @@ import { withoutCommandResult } from '../report/command-result.ts';
 import { type OpenFlags, openRun } from '../report/open-run.ts';
 import type { Sources } from '../report/sources.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
-import { hasSameMeasurements } from '../report/stored-verdict.ts';
+import { hasSameMeasurements } from '../report/stored-result.ts';
 import { findInvalidSummaryField } from '../report/summary-validation.ts';
 import { type BaselineStore, noSuchBaseline } from './baseline-store.ts';
 
@@ -142,6 +143,9 @@ async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<R
   if (!opened.ok) return opened;
   const { aggregate, t0SwarmMs, watched } = opened.value;
   const reported = withoutCommandResult(opened.value.summary);
+  // Other windows than the summary covers would give confidence intervals that do not match the values shown.
+  if (windowCountOf(aggregate) !== reported.integrity.windows)
+    return ok({ label: location, summary: reported, profile: null, servers: storedServersOf(reported) });
   // Runs of the first release have no per-request table, but it can be rebuilt from their windows.
   const typesOfRun = types.filter(({ type }) => opened.value.types.some((used) => used.type === type));
   const requests = reported.requests ?? summarizeRequests(aggregate, typesOfRun, reported.run.durationMs);
@@ -171,11 +175,8 @@ async function readStoredRun(location: string, flags: OpenFlags): Promise<Result
   if (!parsed.ok || !isFolder) return parsed;
   const { summary } = parsed.value;
   const rebuilt = await rebuildFromWindows(location, flags);
-  // Truncated windows, or those of another run, would give confidence intervals that do not match the values shown.
-  if (!rebuilt.ok || !hasSameMeasurements(rebuilt.value.summary, summary))
-    return ok({ label: location, summary, profile: null, servers: parsed.value.servers });
-  const { requests } = rebuilt.value.summary;
-  return ok({ ...rebuilt.value, summary: requests === undefined ? summary : { requests, ...summary } });
+  if (rebuilt.ok && hasSameMeasurements(rebuilt.value.summary, summary)) return rebuilt;
+  return ok({ label: location, summary, profile: null, servers: parsed.value.servers });
 }
 
 /** A run folder keeps the readings of monitoring sources. `sources` are queried in addition, and their readings are kept too. */

@@ -1,5 +1,6 @@
-// Rebuilds the summary of a run folder from its windows and metadata (P6). run-metadata.ts selects a substitute for
-// missing metadata. Without any, the summary is built from the windows alone and marked as partial.
+// Opens a run folder with its windows and metadata (P6). A summary that the run stored stands (stored-result.ts), and any other
+// run is evaluated by today's rules. run-metadata.ts selects a substitute for missing metadata. Without any, the summary is
+// built from the windows alone and marked as partial.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +21,6 @@ import { type LocationRules, labelSelectors, locationMetrics } from '../../resul
 import { withArtifacts } from '../../results/measure/sections/artifacts.ts';
 import { targetAddresses } from '../../results/measure/sections/target-addresses.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../results/measure/summary-facts.ts';
-import { REVISION, revisionOf } from '../../results/schemas/revision.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { summarize } from '../../results/summarize.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
@@ -33,8 +33,8 @@ import { type LoggedMember, loggedMembersOf } from './logged-members.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts';
 import { readStartRecord } from './start-record.ts';
+import { storedResultOr } from './stored-result.ts';
 import { examplesOf } from './stored-run.ts';
-import { withStoredVerdict } from './stored-verdict.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
   readonly examples: StoredExamples;
@@ -57,11 +57,10 @@ function rulesOf(known: SavedFacts | null): AggregateInit {
   const isScout = (node: string): boolean => scouts.has(node);
   const { t0SwarmMs = null, warmUpMs, stages } = known?.facts ?? {};
   const warmUpEndMs = (): number | null => (t0SwarmMs === null || warmUpMs === undefined ? null : t0SwarmMs + warmUpMs);
-  const hasSwarmGauges = known !== null && revisionOf(known.facts) >= REVISION.generatorIndependence;
   return {
     isWinner,
     isScout,
-    metrics: () => (hasSwarmGauges ? known.facts.types.flatMap(({ metrics }) => metrics) : []),
+    metrics: () => known?.facts.types.flatMap(({ metrics }) => metrics) ?? [],
     types: () => known?.facts.types,
     stages: () => (t0SwarmMs === null || stages === undefined ? undefined : { t0SwarmMs, groups: stages }),
     warmUpEndMs,
@@ -201,7 +200,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
       message: `${folder} contains the report of a run, but not its windows`,
       hint: WINDOWS_ABSENT_HINT,
     });
-  const { known, written, factsFlaw, copies, manifest, terms } = readFacts(folder);
+  const { known, factsFolder, written, factsFlaw, copies, manifest, terms } = readFacts(folder);
   if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
@@ -213,9 +212,8 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
   const aggregated = await aggregateRun(folder, { ...terms, rules: { ...terms.rules, types: () => types } }, options, copies);
   const { aggregate, flaws, details, watched, windowsResumed } = aggregated;
   const facts = known === null ? await partialFacts(folder, manifest, aggregated) : withRecoveredNodes(known.facts, aggregate);
-  const recomputed = written ?? summarize(aggregate, facts, hasClockProblems(flaws));
-  // The summary of a node that evaluated the run alone is not final.
-  const summarized = known !== null && copies.length === 0 ? withStoredVerdict(recomputed, folder) : recomputed;
+  const folders = factsFolder === undefined ? [folder] : [folder, factsFolder];
+  const summarized = written ?? storedResultOr(summarize(aggregate, facts, hasClockProblems(flaws)), ...folders);
   const withLogs = withServerLogs(summarized, serverLogIndexIn(folder).logs);
   const evaluated = known?.artifacts === undefined ? withLogs : withArtifacts(withLogs, known.artifacts);
   const summary = factsFlaw === null ? evaluated : { ...evaluated, files: [{ what: 'run folder', path: folder }] };

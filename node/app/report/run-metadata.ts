@@ -15,6 +15,8 @@ import { nodeReportFolders } from './stored-run.ts';
 
 export interface RunMetadata {
   readonly known: SavedFacts | null;
+  /** The node's folder that `known` is from, if it is not the folder's own. */
+  readonly factsFolder?: string | undefined;
   /** The stored summary, used in place of missing metadata. */
   readonly written?: Summary;
   /** Describes the defect in the folder's metadata and the fallback used, or null. */
@@ -51,7 +53,7 @@ export function selectRunMetadata(folder: string, runId: string | undefined): Ru
     .filter(({ saved }) => saved && saved.facts.runId === runId && !hasLeftEarly(saved))
     .sort((one, other) => (other.saved?.facts.endSwarmMs ?? 0) - (one.saved?.facts.endSwarmMs ?? 0));
   const successor = others.find(({ saved }) => isFromSwarm(saved));
-  if (localFacts !== null) return { known: successor?.saved ?? localFacts, factsFlaw: null, copies };
+  if (localFacts !== null) return { known: successor?.saved ?? localFacts, factsFolder: successor?.factsFolder, factsFlaw: null, copies };
 
   const flaw = `${RUN_FILES.facts} is ${existsSync(join(folder, RUN_FILES.facts)) ? 'damaged' : 'missing'}`;
   const written = readJson<Summary>(join(folder, RUN_FILES.summary));
@@ -63,5 +65,5 @@ export function selectRunMetadata(folder: string, runId: string | undefined): Ru
   const fallbackText = fallback
     ? `the copy in ${relative(folder, fallback.factsFolder)} is used`
     : 'the report is built from its windows alone, which may be incomplete';
-  return { known: fallback?.saved ?? null, factsFlaw: `${flaw}: ${fallbackText}`, copies };
+  return { known: fallback?.saved ?? null, factsFolder: fallback?.factsFolder, factsFlaw: `${flaw}: ${fallbackText}`, copies };
 }

@@ -33,7 +33,7 @@ export function nodeReportFolders(folder: string): string[] {
 const readJsonFile = <T>(location: string, name: string): T => JSON.parse(readFileSync(join(location, name), 'utf8')) as T;
 
 /** The end reasons of a node that evaluated the run alone. */
-const ISOLATED_END_REASONS: ReadonlySet<EndReason> = new Set(['coordinator-lost', 'quorum-lost']);
+export const ISOLATED_END_REASONS: ReadonlySet<EndReason> = new Set(['coordinator-lost', 'quorum-lost']);
 
 /**
  * Returns the name of the node that wrote this report alone, or null if it covers the whole swarm. Older reports do not

@@ -9,7 +9,7 @@ import { withTempFolder } from '../../results/storage/artifacts/files.ts';
 import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type ArtifactFlags, openConfiguredStore } from '../options/artifact-store.ts';
-import { withStoredVerdict } from './stored-verdict.ts';
+import { storedResultOr } from './stored-result.ts';
 
 /** A store that does not respond delays the summary by this time. */
 const UPLOAD_MS_MAX = 15_000;
@@ -38,6 +38,6 @@ export async function uploadSummary(flags: ArtifactFlags, summary: Summary): Pro
 export const withUploadedVerdict = (summary: Summary, store: ArtifactStore, signal: AbortSignal): Promise<Result<Summary>> =>
   withTempFolder(async (folder) => {
     const download = await store.getFile(keyOf(summary), join(folder, RUN_FILES.summary), signal);
-    if (download.ok) return ok(withStoredVerdict(summary, folder));
+    if (download.ok) return ok(storedResultOr(summary, folder));
     return download.problems[0]?.cause === 'not-found' ? ok(summary) : download;
   });

@@ -18,7 +18,6 @@ import {
   AFTER_LOGIN,
   CONTENT_FAILED,
   EMPTY_LISTS,
-  FAILURE_STREAK,
   ITERATIONS_LEFT,
   isClientError,
   isLoginPage,
@@ -30,7 +29,6 @@ import { byTag } from '../../stats/metrics/tagged-series.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import type { RequestMetrics } from './compile-request.ts';
-import { FailureStreak } from './failure-streak.ts';
 import { redirectedRequest } from './redirect.ts';
 import { streamMetrics } from './stream/metrics.ts';
 import type { SocketMetrics } from './transport/sockets.ts';
@@ -171,13 +169,6 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     },
   },
   {
-    name: FAILURE_STREAK,
-    kind: 'gauge',
-    unit: 'count',
-    help: 'consecutive failures of a request that worked before, once they are at least 10 over 5 s and too many for chance',
-    tags: NAME_TAGS,
-  },
-  {
     name: EMPTY_LISTS,
     kind: 'rate',
     unit: 'percent',
@@ -280,13 +271,6 @@ export function createRequestMetrics(
   const failedChecks = new Map<string, ReturnType<Recorder['counter']>>();
   let contentFailed: ReturnType<Recorder['rate']> | undefined;
   const clientErrors = byTag((isDenied: boolean) => recorder.counter(CLIENT_ERRORS.name, { name, ...(isDenied && INACCESSIBLE) }));
-  let streakGauge: ReturnType<Recorder['gauge']> | undefined;
-  const recordStreak = (): void => {
-    streakGauge ??= recorder.gauge(FAILURE_STREAK, { name });
-    streakGauge.set(Math.max(failures.length, wrongContents.length));
-  };
-  const failures = new FailureStreak(recordStreak);
-  const wrongContents = new FailureStreak(recordStreak);
   /** A phase that the client gave up on lasted at least until then. */
   const addPhases = (response: HttpResponse): void => {
     const { ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs, latencyMs, phaseUncertaintyMs } = response;
@@ -320,9 +304,7 @@ export function createRequestMetrics(
       }
       if (isExpected === null || !hasOutcome) return;
       failed.add(!isExpected, 1, latencyMs);
-      if (!isExpected && isClientError(status)) return clientErrors(isInaccessible(status)).add(1, latencyMs);
-      // The start time keeps the timeouts that trail the last success from looking like a streak.
-      failures.record(isExpected, response.dispatchedMs);
+      if (!isExpected && isClientError(status)) clientErrors(isInaccessible(status)).add(1, latencyMs);
     },
     addRedirect(response) {
       countRedirect(response, response.status);
@@ -332,7 +314,6 @@ export function createRequestMetrics(
     addContent(isRight, ageMs) {
       contentFailed ??= recorder.rate(CONTENT_FAILED, { name });
       contentFailed.add(!isRight, 1, ageMs);
-      wrongContents.record(isRight, failures.lastSuccessMs);
     },
     addFailedCheck(failure, ageMs) {
       const tags = failedCheckTags(name, failure);

@@ -12,7 +12,7 @@ import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
 import { cellAt } from '../measure/timeline.ts';
 import { deliveryKey } from '../measure/traces.ts';
-import type { RequestSummary, StreamDelivery } from '../schemas/summary-types.ts';
+import type { StreamDelivery } from '../schemas/summary-types.ts';
 import { VERDICT_LIMITS } from './limits.ts';
 
 const STREAMS_NAMED = 3;
@@ -117,6 +117,3 @@ export const lostStreamsText = (rows: readonly StreamDelivery[]): string => list
 /** Describes the streams that were only partly delivered, or returns an empty text. */
 export const degradedStreamsText = (rows: readonly StreamDelivery[]): string =>
   listed(rows.filter((row) => isStreamDegraded(row) && !isStreamLost(row)).map(streamText));
-
-/** The row of a call is named after its first message, but also counts the calls that failed after they were answered. */
-export const isAnsweredCallRow = ({ name, p50 }: RequestSummary): boolean => /^(INVITE|SETUP)$/i.test(name) && p50 !== null;

@@ -25,7 +25,7 @@ export const TARGET_CODES = [
 ] as const;
 export type TargetCode = (typeof TARGET_CODES)[number];
 
-/** What the default thresholds found, or the rules of the release that stored the run. An empty text means nothing. */
+/** What the default thresholds found. An empty text means nothing. */
 export interface TargetFindings {
   readonly failures: Readonly<Partial<Record<TargetCode, string>>>;
   /** The breaches that only add a note. */

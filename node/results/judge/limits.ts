@@ -12,7 +12,7 @@ export const VERDICT_LIMITS = {
   shortfallFractionMax: 0.02,
   /** Fraction of planned endpoint time that may be missing, because reassigning a lost node's load takes seconds. */
   missingLoadFractionMax: 0.1,
-  /** Tables mark a stream that lost more of its sessions. The released rules apply this fraction to users and requests too. */
+  /** Tables mark a stream that lost more of its sessions. */
   failedFractionMax: 0.1,
   /** A stream that was delivered for less of its expected time gets a note. */
   deliveredRatioMin: 0.95,

@@ -127,14 +127,6 @@ function withK6Rules(result: ThresholdResult, threshold: Threshold, selected: Se
   return isMet ? { ...result, limit, state: 'pass', why: 'no samples, which k6 accepts' } : { ...result, limit };
 }
 
-/** Earlier releases compared the extremes of one group on one node, so a threshold that holds for those is still met. */
-function withPerNodeRule(result: ThresholdResult, { aggregation, operator }: Threshold, selected: SelectedValues | null): ThresholdResult {
-  if (result.state !== 'fail' || result.observed === null || selected?.kind !== 'gauge' || selected.perNode === undefined) return result;
-  const observed = observedValue({ ...selected, ...selected.perNode }, aggregation, 0);
-  const isMet = observed !== null && satisfiesThreshold(operator, observed, result.limit);
-  return isMet ? { ...result, observed, swarmValue: result.observed, state: 'pass' } : result;
-}
-
 /** A chain of redirects is recorded under its last status, so a selector for the status of a followed redirect reads the hops. */
 function selectedNames(aggregate: Aggregate, { metric, tags }: Threshold, { metrics }: ThresholdContext): readonly string[] {
   const names = recordedNames(metric, metrics);
@@ -172,9 +164,7 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
   const k6Ms = threshold.isK6 && context.warmUpMs === undefined ? k6DurationMs(aggregate, threshold) : undefined;
   const selected = found ?? (isZero ? ({ kind: 'counter', sum: 0 } as const) : null);
   const plain = resultOf(threshold, declared, selected, { ...context, elapsedMs: k6Ms ?? context.elapsedMs });
-  const result = threshold.isK6
-    ? withK6Rules(plain, threshold, found, declared?.kind === 'rate')
-    : withPerNodeRule(plain, threshold, found);
+  const result = threshold.isK6 ? withK6Rules(plain, threshold, found, declared?.kind === 'rate') : plain;
   if (result.state === 'fail' && found?.kind === 'trend' && isMissUncertain(aggregate, threshold, found.histogram, names))
     return { ...result, isUncertain: true };
   if (result.state === 'fail' && found !== null && declared !== undefined) {

@@ -46,7 +46,7 @@ export const thresholdResultSchema = named(
       'For a percentile of a k6 script, which is interpolated as in k6: the value by the method of the tables.',
     ).optional(),
     swarmValue: numeric(
-      'For a threshold on a swarm-wide gauge that holds only for one group on one node: the value of the whole swarm.',
+      'The value of the whole swarm, if `observed` is that of one group on one node. Only runs up to release 0.5.0 have it.',
     ).optional(),
     why: text(
       'The reason why no value was observed, such as "never recovered", or why a network allowance makes a miss uncertain.',

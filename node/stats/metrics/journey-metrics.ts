@@ -4,8 +4,6 @@
 export const REDIRECTED = 'http_reqs_redirected';
 /** Trend of the redirects that were followed, with the tags of http_req_duration. */
 export const REDIRECT_DURATION = 'http_redirect_duration';
-/** Gauge of the consecutive failures of a request that worked before, by `name`. It is 0 while they can be chance. */
-export const FAILURE_STREAK = 'http_req_failure_streak';
 /** Rate of the captured lists of `forEach` that had no item, by `list`. */
 export const EMPTY_LISTS = 'http_lists_empty';
 /** Counter of the streams that succeeded but may be incomplete, by `name` and `end`. */

@@ -4,8 +4,9 @@
 
 import { highestNumber } from '../../../base/number-set.ts';
 import type { Window } from '../../../stats/stats-types.ts';
-import { formatBytes, formatElapsed, plural } from '../../../stats/units.ts';
+import { formatBytes, formatCount, formatElapsed, plural } from '../../../stats/units.ts';
 import { type Aggregate, hasWindow } from '../../measure/aggregate.ts';
+import { windowCountOf } from '../../measure/sections/run.ts';
 import type { MissingData } from '../../schemas/analysis-types.ts';
 import type { IntegritySummary, Summary } from '../../schemas/summary-types.ts';
 
@@ -74,11 +75,14 @@ function gapOf(
 }
 
 /** Returns the problems with the stored files, which the summary does not report. */
-export function describeDataProblems({ summary, flaws, factsFlaw, t0SwarmMs }: RunForAnalysis): MissingData[] {
+export function describeDataProblems({ summary, aggregate, flaws, factsFlaw, t0SwarmMs }: RunForAnalysis): MissingData[] {
   const nameOf = (node: string): string => summary.nodes.find((entry) => entry.node === node)?.name ?? node;
   const { damagedBytes, unreadable, foreign, untimely, leaps } = flaws;
+  const windows = windowCountOf(aggregate);
   const texts = [
     factsFlaw !== null && factsFlaw,
+    windows !== summary.integrity.windows &&
+      `the stored summary covers ${plural(summary.integrity.windows, 'window')}, but the charts show the ${formatCount(windows)} that this copy of the run has`,
     damagedBytes > 0 && `${formatBytes(damagedBytes)} of the stored windows are corrupt or truncated`,
     unreadable > 0 && `${unreadable} windows could not be read`,
     foreign > 0 && `ignored because they belong to another run: ${plural(foreign, 'window')}`,

@@ -34,15 +34,17 @@ export function nodeSummary(aggregate: Aggregate, facts: NodeFacts, isPartial = 
   };
 }
 
+/** Counts the windows of all nodes other than scouts. */
+export const windowCountOf = ({ nodes }: Aggregate): number =>
+  nodes.values().reduce((count, { isScout, windows }) => count + (isScout ? 0 : windows), 0);
+
 export function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: readonly WindowGap[]): IntegritySummary {
   const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
   const counter = (metric: string): number => counterSum(aggregate, metric, {});
   const generatorDelayMsP99 = percentileIn(selectMetric(aggregate, METRIC.generatorDelay, {}), 99);
   const uncertainSamples = countUncertainSamples(aggregate);
-  let windows = 0;
-  for (const totals of aggregate.nodes.values()) if (!totals.isScout) windows += totals.windows;
   return {
-    windows,
+    windows: windowCountOf(aggregate),
     duplicates: aggregate.duplicates,
     windowsTainted: aggregate.taintedCount,
     taintedShare: taintedRatio(aggregate),

@@ -11,7 +11,7 @@ import { runGateOf } from '../../../../node/app/history/run-gate.ts';
 import { readHistory } from '../../../../node/app/history/run-history.ts';
 import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
 import { reportFromStore } from '../../../../node/app/report/stored-report.ts';
-import { withStoredVerdict } from '../../../../node/app/report/stored-verdict.ts';
+import { storedResultOr } from '../../../../node/app/report/stored-result.ts';
 import { concludeRun, type EndedRun } from '../../../../node/app/run/conclude-run.ts';
 import { summaryText } from '../../../../node/app/run-report.ts';
 import { EXIT, type Problem } from '../../../../node/base/errors.ts';
@@ -88,7 +88,7 @@ it.each([
       .runs()
       .map((row) => [outcomeOf(row), row.exitCode]),
   ).toEqual([[outcome, exitCode]]);
-  expect(withStoredVerdict(summary, folder)).toEqual(stored());
+  expect(storedResultOr(summary, folder)).toEqual(stored());
 });
 
 it('prints the stored summary for --json', async () => {

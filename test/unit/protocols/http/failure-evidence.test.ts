@@ -2,38 +2,9 @@
 
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { FailureStreak } from '../../../../node/protocols/http/failure-streak.ts';
-import { createRequestMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { ResponseAccount } from '../../../../node/protocols/http/response-account.ts';
 import { TruncationCheck } from '../../../../node/protocols/http/truncation-check.ts';
-import type { HttpResponse } from '../../../../node/protocols/http/types.ts';
 import { DeliveryAccount } from '../../../../node/stats/delivery-account.ts';
-import { createStatistics } from '../../../../node/stats/stats.ts';
-
-it.each([
-  ['breaks late', `+++${'-'.repeat(12)}`, 12],
-  ['recovers', `+++${'-'.repeat(12)}+`, 0],
-  ['fails a few times', '+++-----', 0],
-  ['usually fails', `${'---+'.repeat(5)}${'-'.repeat(12)}`, 0],
-])('measures the streak of a request that %s', (_, outcomes, length) => {
-  const streak = new FailureStreak(() => {});
-  for (const [second, outcome] of [...outcomes].entries()) streak.record(outcome === '+', second * 1000);
-  expect(streak.length).toBe(length);
-});
-
-it.each([
-  [429, false],
-  [503, true],
-])('treats status %d until the end as a streak: %s', (lastStatus, isStreak) => {
-  const statistics = createStatistics();
-  const metrics = createRequestMetrics(statistics.tagged({}), 'buy', 'GET', true);
-  for (let atMs = 0; atMs < 20_000; atMs += 1000) {
-    const times = { latencyStartMs: atMs, dispatchedMs: atMs, sentMs: atMs, firstByteMs: atMs, endMs: atMs };
-    const status = atMs === 0 ? 200 : lastStatus;
-    metrics.add({ ...times, status, ended: 'answered', redirects: 0, request: { method: 'GET' } } as HttpResponse, status === 200, false);
-  }
-  expect(statistics.snapshot().series.some(({ metric }) => metric === 'http_req_failure_streak')).toBe(isStreak);
-});
 
 it.each([
   [true, 0],

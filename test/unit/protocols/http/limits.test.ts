@@ -4,7 +4,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { requestHead } from '../../../../node/protocols/http/codec/http1.ts';
 import { createCookieJar } from '../../../../node/protocols/http/cookies.ts';
 import { type ExchangeOptions, HttpExchange } from '../../../../node/protocols/http/exchange.ts';
-import { FailureStreak } from '../../../../node/protocols/http/failure-streak.ts';
 import { bodyBytes } from '../../../../node/protocols/http/request-body.ts';
 import { retryAfterMs } from '../../../../node/protocols/http/retry-after.ts';
 import { addressOf } from '../../../../node/protocols/http/transport/connection-route.ts';
@@ -74,22 +73,6 @@ it.each([
   ['soon', 0],
 ])('reads the Retry-After value %s as %i ms', (value, waitMs) => {
   expect(retryAfterMs({ 'retry-after': value, date: 'Fri, 18 Dec 2026 10:00:00 GMT' })).toBe(waitMs);
-});
-
-it.each([
-  [[true], 10, 5000, 10],
-  [[true], 9, 5000, 0],
-  [[true], 10, 4999, 0],
-  [[], 10, 5000, 0],
-  [[false, true], 13, 5000, 0],
-  [[false, true], 14, 5000, 14],
-])('after the outcomes %j, %i failures in %i ms are a streak of %i', (earlier, failures, spanMs, length) => {
-  const streak = new FailureStreak(() => {});
-  for (const isOk of earlier) streak.record(isOk, 0);
-  for (let index = 0; index < failures; index++) streak.record(false, 1000 + (index === 0 ? 0 : spanMs));
-  expect(streak.length).toBe(length);
-  streak.record(true, 9000);
-  expect(streak.length).toBe(0);
 });
 
 describe('an exchange', () => {

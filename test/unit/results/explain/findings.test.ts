@@ -9,7 +9,6 @@ import { withServerLogs } from '../../../../node/results/explain/server-logs.ts'
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { sourceTracksOf } from '../../../../node/results/measure/signals/source-tracks.ts';
 import { markdownText } from '../../../../node/results/present/outputs/markdown.ts';
-import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { causeExamplesOf } from '../../../../node/stats/examples/cause-examples.ts';
@@ -273,21 +272,19 @@ describe('a finding', () => {
       request === 'search' ? 900 : during(second, 30, 42) && request === 'list' ? 170 : 20;
     const behavior = { latencyMs, injections: [injectionOf('cache', 30, 42)] };
     const { aggregate, facts } = runOf(behavior);
-    const summaryIn = (revision: number) => summarize(aggregate, { ...facts, revision });
-    const { faults, findings } = summaryIn(REVISION.correctedVerdicts);
+    const { faults, findings } = summarize(aggregate, facts);
     expect(faults?.plays[0]?.impact).toMatchObject({
       outcome: 'recovered',
       damages: [{ request: 'list', figure: 'http_req_duration p50', before: expect.closeTo(20, -1) }],
     });
     expect(findings?.[0]?.text).toMatch(/with the fault cache, "list" became slow/);
-    expect(summaryIn(REVISION.defaultThresholds).faults?.plays[0]?.impact?.outcome).toBe('unfelt');
   });
 
   it('measures that impact soon after a cold start', () => {
     const listMs = (second: number) => (second < 2 ? 400 : during(second, 12, 17) ? 170 : 20);
     const latencyMs = (second: number, request: string) => (request === 'list' ? listMs(second) : 900);
     const { aggregate, facts } = runOf({ latencyMs, injections: [injectionOf('cache', 12, 17)] });
-    const { faults } = summarize(aggregate, { ...facts, revision: REVISION.correctedVerdicts });
+    const { faults } = summarize(aggregate, facts);
     expect(faults?.plays[0]?.impact?.damages).toMatchObject([{ request: 'list' }]);
   });
 
@@ -351,7 +348,7 @@ it.each(Object.entries(HEALTHY).filter(([name]) => !/spike|late/.test(name)))(
   (_, behavior) => {
     const outcomes = [1, 2, 3].map((seed) => {
       const { aggregate, facts } = runOf({ ...behavior, injections: [injectionOf('cache', 40, 50)] }, seed);
-      return summarize(aggregate, { ...facts, revision: REVISION.correctedVerdicts }).faults?.plays[0]?.impact?.damages;
+      return summarize(aggregate, facts).faults?.plays[0]?.impact?.damages;
     });
     expect(outcomes.flat().filter((damage) => damage?.request !== undefined)).toEqual([]);
   },

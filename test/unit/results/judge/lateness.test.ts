@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import type { NodeFacts, SummaryFacts } from '../../../../node/results/measure/summary-facts.ts';
 import { LOST_PART } from '../../../../node/results/schemas/lost-parts.ts';
-import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { LATENESS, TAINT_CAUSES } from '../../../../node/results/schemas/taint-causes.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
@@ -76,7 +75,6 @@ describe('a late generator', () => {
     const { exitCode, codes } = verdictOf(seconds);
     expect([exitCode, codes.at(-1)]).toEqual([0, 'briefly-late']);
     expect(verdictOf(seconds, { isTaintStrict: true }).exitCode).toBe(116);
-    expect(verdictOf(seconds, { revision: REVISION.declarations }).exitCode).toBe(116);
   });
 
   it.each<[string, Seconds]>([
@@ -116,8 +114,7 @@ describe('a late generator', () => {
     const seconds = { ...each([3, 11], late()), ...each([1, 2, 5, 6, 7, 8, 9, 10], second) };
     expect(verdictOf(seconds)).toMatchObject({ exitCode: 99, codes: expect.arrayContaining(['briefly-late']) });
     const groups = [{ group: 'users', type: 'plug-in', sessionsDue: USERS, activePeakPlanned: USERS }];
-    for (const changes of [{ isTaintStrict: true }, { revision: REVISION.defaultThresholds }, { groups }] as const)
-      expect(verdictOf(seconds, changes).exitCode).toBe(116);
+    for (const changes of [{ isTaintStrict: true }, { groups }] as const) expect(verdictOf(seconds, changes).exitCode).toBe(116);
     expect(verdictOf({ ...seconds, ...each(range(12, 18), { users: 5 }) }).exitCode).toBe(116);
   });
 
@@ -139,7 +136,6 @@ describe('a late generator', () => {
       if (verdict === 'pass') expect(verdictOf(onTime).verdict).toBe('pass');
       const strict = verdictOf(seconds, { isTaintStrict: true }).verdict;
       if (verdict !== strict) expect([strict, verdict]).toEqual(['tainted', verdictOf(onTime).verdict]);
-      expect(['pass', strict]).toContain(verdictOf(seconds, { revision: REVISION.defaultThresholds }).verdict);
     });
     await fc.assert(property, cases(100, 68));
   });

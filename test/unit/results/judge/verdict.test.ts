@@ -1,16 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { EXIT, type ExitName } from '../../../../node/base/errors.ts';
 import type { EndReason } from '../../../../node/core/messages.ts';
-import type { GroupVerdictFacts } from '../../../../node/results/judge/facts.ts';
+import { type GroupVerdictFacts, TARGET_CODES, type TargetFindings, type VerdictFacts } from '../../../../node/results/judge/facts.ts';
 import { scaleCommandsText } from '../../../../node/results/judge/notes/scale-command-text.ts';
-import type { ReleasedFacts } from '../../../../node/results/judge/released-rules/facts.ts';
-import { releasedFindings } from '../../../../node/results/judge/released-rules/reasons.ts';
 import { VERDICT_TABLE } from '../../../../node/results/judge/rules.ts';
 import { computeVerdict } from '../../../../node/results/judge/verdict.ts';
-import type { StreamDelivery, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
-
-/** The rules of stored runs read plain facts, which makes them the simplest source of the target's failures. */
-const verdictOf = (facts: ReleasedFacts) => computeVerdict({ ...facts, target: releasedFindings(facts) });
+import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
 
 const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => ({
   group: 'phones',
@@ -24,7 +19,7 @@ const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => (
   errorSummary: '',
   ...changes,
 });
-const groups = (...changes: Partial<GroupVerdictFacts>[]): Pick<ReleasedFacts, 'groups'> => ({ groups: changes.map(group) });
+const groups = (...changes: Partial<GroupVerdictFacts>[]): Pick<VerdictFacts, 'groups'> => ({ groups: changes.map(group) });
 const missing = (fraction: number) => groups({ missing: { share: fraction, seconds: 9, endpoints: 24 } });
 
 const result = (state: ThresholdResult['state']): ThresholdResult => ({
@@ -37,7 +32,7 @@ const result = (state: ThresholdResult['state']): ThresholdResult => ({
   abortOnFail: false,
 });
 
-const CLEAN: ReleasedFacts = {
+const CLEAN: VerdictFacts = {
   end: 'completed',
   endMessage: '',
   thresholds: [result('pass')],
@@ -57,44 +52,21 @@ const CLEAN: ReleasedFacts = {
   faultsNotReverted: 0,
   orders: '',
   remarks: [],
+  target: { failures: {}, allowedLosses: '', degradedStreams: '', remarks: [], declarations: [] },
 };
 const FAILED = { thresholds: [result('pass'), result('fail')] };
 
-const stream = (changes: Partial<StreamDelivery>): Pick<ReleasedFacts, 'delivery'> => ({
-  delivery: [
-    {
-      group: 'phones',
-      stream: 'audio-in',
-      expectedMs: 1e6,
-      deliveredMs: 1e6,
-      delivered: 100,
-      waiting: 0,
-      stopped: 0,
-      never: 0,
-      ...changes,
-    },
-  ],
-});
-const request = (count: number, failed: number): Partial<ReleasedFacts> => ({
-  ...stream({}),
-  requests: { leftOut: 0, rows: [{ name: 'buy', type: 'http', group: null, count, failed, ratePerS: 1, p50: 1, p95: 1, p99: 1, max: 1 }] },
-});
+const targetFailed = (failures: TargetFindings['failures']): Pick<VerdictFacts, 'target'> => ({ target: { ...CLEAN.target, failures } });
+const STREAM_LOST = targetFailed({ 'stream-lost': 'group phones: 11 of 100 listeners stopped receiving audio' });
 
-type Case = readonly [what: string, facts: Partial<ReleasedFacts>, verdict: 'pass' | 'fail' | 'tainted', exit: ExitName];
+type Case = readonly [what: string, facts: Partial<VerdictFacts>, verdict: 'pass' | 'fail' | 'tainted', exit: ExitName];
 const cases: readonly Case[] = [
   ['a clean run', {}, 'pass', 'pass'],
   ['no thresholds', { thresholds: [] }, 'pass', 'pass'],
   ['a crossed threshold', FAILED, 'fail', 'thresholdFailed'],
   ['a threshold without samples', { thresholds: [result('no-samples')] }, 'fail', 'thresholdFailed'],
-  ['a tenth of the streams lost', stream({ delivered: 90, never: 5, stopped: 5 }), 'pass', 'pass'],
-  ['more than a tenth of the streams lost', stream({ delivered: 89, never: 5, stopped: 6 }), 'fail', 'thresholdFailed'],
-  ['a long interruption that ended', stream({ deliveredMs: 3e5 }), 'pass', 'pass'],
-  ['late arrivals that were still waiting at the end', stream({ waiting: 400 }), 'pass', 'pass'],
-  ['no stream began', stream({ expectedMs: 0, deliveredMs: 0, delivered: 0, waiting: 4 }), 'fail', 'thresholdFailed'],
-  ['streams lost by an overloaded generator', { ...stream({ stopped: 50 }), taintedShare: 0.5 }, 'tainted', 'generatorOverloaded'],
-  ['a request that always failed', request(3, 3), 'fail', 'thresholdFailed'],
-  ['a request that failed both of its two times', request(2, 2), 'pass', 'pass'],
-  ['a request that succeeded once', request(100, 99), 'pass', 'pass'],
+  ...TARGET_CODES.map((code): Case => [`a target with the failure ${code}`, targetFailed({ [code]: 'a loss' }), 'fail', 'thresholdFailed']),
+  ['streams lost by an overloaded generator', { ...STREAM_LOST, taintedShare: 0.5 }, 'tainted', 'generatorOverloaded'],
   ['no endpoints planned', { groups: [] }, 'pass', 'pass'],
   ['restarts after a loss', { ...groups({ sessionsStarted: 1100 }), nodesLost: 1 }, 'pass', 'pass'],
   ['load changed by an operator command', { orders: 'the load is paused from 8 s' }, 'pass', 'pass'],
@@ -120,9 +92,6 @@ const cases: readonly Case[] = [
   ],
   ['load missing during reassignment', missing(0.1), 'pass', 'pass'],
   ['load missing for longer', missing(0.11), 'tainted', 'generatorOverloaded'],
-  ['no endpoint joined', groups({ sessionsFailed: 1000 }), 'fail', 'thresholdFailed'],
-  ['a tenth failed to join', groups({ sessionsFailed: 100 }), 'pass', 'pass'],
-  ['more than a tenth failed to join', groups({ sessionsFailed: 101 }), 'fail', 'thresholdFailed'],
   [
     'join failures caused by the generator',
     { ...groups({ sessionsFailed: 600, targetErrors: 3 }), generatorErrors: 597 },
@@ -131,13 +100,10 @@ const cases: readonly Case[] = [
   ],
   [
     'many join failures on both sides',
-    { ...groups({ sessionsFailed: 600, targetErrors: 300 }), generatorErrors: 300 },
+    { ...groups({ sessionsFailed: 600, targetErrors: 300 }), ...targetFailed({ 'not-in': 'a loss' }), generatorErrors: 300 },
     'fail',
     'thresholdFailed',
   ],
-  ['a target that stopped responding', groups({ unanswered: 501 }), 'fail', 'thresholdFailed'],
-  ['some endpoints left without a response', groups({ unanswered: 500 }), 'pass', 'pass'],
-  ['a target that died before the end', groups({ outages: [{ fromMs: 5000, toMs: null, failures: 9 }] }), 'fail', 'thresholdFailed'],
   ['a temporary target outage', groups({ outages: [{ fromMs: 5000, toMs: 9000, failures: 9 }] }), 'pass', 'pass'],
   ['a generator error', { generatorErrors: 1 }, 'tainted', 'generatorOverloaded'],
   ['5 % tainted', { taintedShare: 0.05 }, 'pass', 'pass'],
@@ -174,17 +140,17 @@ const ends: readonly [EndReason, ExitName][] = [
 
 describe('the verdict', () => {
   it.each(cases)('%s', (_what, facts, verdict, exit) => {
-    expect(verdictOf({ ...CLEAN, ...facts })).toMatchObject({ verdict, exit, exitCode: EXIT[exit] });
+    expect(computeVerdict({ ...CLEAN, ...facts })).toMatchObject({ verdict, exit, exitCode: EXIT[exit] });
   });
 
   it.each(ends)('a run that ended %s exits with %s and reports why', (end, exit) => {
-    const outcome = verdictOf({ ...CLEAN, end, endMessage: 'node-3 said so' });
+    const outcome = computeVerdict({ ...CLEAN, end, endMessage: 'node-3 said so' });
     expect(outcome).toMatchObject({ verdict: 'fail', exit, exitCode: EXIT[exit] });
     expect(outcome.reasons[0]!.message).toContain('node-3 said so');
   });
 
   it('lists every applicable reason, the decisive one first', () => {
-    const outcome = verdictOf({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
+    const outcome = computeVerdict({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
     expect(outcome.reasons.map(({ code, level }) => `${code} ${level}`)).toEqual([
       'threshold-failed fail',
       'teardown-failed fail',
@@ -192,14 +158,14 @@ describe('the verdict', () => {
       'seconds-lost note',
       'some-tainted note',
     ]);
-    expect(verdictOf(CLEAN).reasons).toEqual([]);
-    expect(verdictOf({ ...CLEAN, ...missing(0.123) }).reasons).toMatchObject([
+    expect(computeVerdict(CLEAN).reasons).toEqual([]);
+    expect(computeVerdict({ ...CLEAN, ...missing(0.123) }).reasons).toMatchObject([
       { code: 'load-missing', message: 'no node ran 12.3 % of the planned load of phones (up to 24 users, 9 seconds)' },
     ]);
   });
 
   it('is tainted when a claim lost after its windows were merged', () => {
-    const outcome = verdictOf({ ...CLEAN, hasInseparableClaims: true });
+    const outcome = computeVerdict({ ...CLEAN, hasInseparableClaims: true });
     expect(outcome).toMatchObject({
       verdict: 'tainted',
       reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('the same shard') }],
@@ -207,43 +173,28 @@ describe('the verdict', () => {
   });
 
   it('names the measured cause of a taint, and a lost node as the cause of missing load', () => {
-    expect(verdictOf({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
+    expect(computeVerdict({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
       { code: 'tainted', cause: 'other-programs', message: expect.stringMatching(/20.* of the seconds with load: other programs used/) },
     ]);
     const lost = { ...CLEAN, ...missing(0.123), nodesLost: 1, nodesLostUnderLoad: 1, taintCause: 'burst' } as const;
-    expect(verdictOf(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
+    expect(computeVerdict(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
   });
 
   it('reports the start and duration of an outage', () => {
-    const messagesOf = (toMs: number | null) =>
-      verdictOf({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
-    expect(messagesOf(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed since then)']);
-    expect(messagesOf(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
-  });
-
-  it('reports the number of endpoints that failed to join, not of those that joined', () => {
-    const errorSummary = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
-    expect(verdictOf({ ...CLEAN, ...groups({ sessionsFailed: 250, errorSummary }) }).reasons[0]?.message).toBe(
-      `group phones: 250 of 1,000 users failed to join or were disconnected: ${errorSummary}`,
-    );
-  });
-
-  it('does not mention joining for HTTP endpoints', () => {
-    expect(verdictOf({ ...CLEAN, ...groups({ type: 'http', sessionsFailed: 250, errorSummary: 'status 422' }) }).reasons[0]?.message).toBe(
-      'group phones: 250 of 1,000 users had no successful request: status 422',
-    );
+    const { reasons } = computeVerdict({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs: 9000, failures: 1234 }] }) });
+    expect(reasons.map(({ message }) => message)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
   });
 
   it('reports the load missing after a tolerated loss once', () => {
     const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
     const messagesOf = (changes: Partial<GroupVerdictFacts>): string[] =>
-      verdictOf({ ...CLEAN, onNodeLoss, ...groups({ sessionsStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
+      computeVerdict({ ...CLEAN, onNodeLoss, ...groups({ sessionsStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
     expect(messagesOf({})).toEqual(['only 85.0 % of the planned users of group phones were started, which the loss policy tolerates']);
     expect(messagesOf({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
   });
 
   it('mentions reassignment only if the lost node had load', () => {
-    const messagesOf = (nodesLostUnderLoad: number) => verdictOf({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
+    const messagesOf = (nodesLostUnderLoad: number) => computeVerdict({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
     expect([messagesOf(1), messagesOf(0)]).toEqual(['1 of 10 nodes was lost and the load was reassigned', '1 of 10 nodes was lost']);
   });
 
@@ -266,7 +217,7 @@ describe('the verdict', () => {
   });
 
   it('has a row for every end reason except completed, with notes last and unique codes', () => {
-    const ended = ends.filter(([end]) => verdictOf({ ...CLEAN, end }).exit !== 'pass');
+    const ended = ends.filter(([end]) => computeVerdict({ ...CLEAN, end }).exit !== 'pass');
     expect(ended).toHaveLength(ends.length);
     const levels = VERDICT_TABLE.map(({ level }) => level === 'note');
     expect(levels.indexOf(true)).toBe(levels.lastIndexOf(false) + 1);
@@ -279,6 +230,6 @@ it.each([
   [['node-2'], '; the cause may lie with the generator, because node-2 stopped responding, was declared lost, and then came back'],
 ])('says of a few lost streams that the suspended nodes %j may explain them', (returnedNodes, suffix) => {
   const degradedStreams = 'group phones: 2 of 100 "response" streams never became usable';
-  const { reasons } = computeVerdict({ ...CLEAN, returnedNodes, target: { ...releasedFindings(CLEAN), degradedStreams } });
+  const { reasons } = computeVerdict({ ...CLEAN, returnedNodes, target: { ...CLEAN.target, degradedStreams } });
   expect(reasons.find(({ code }) => code === 'stream-degraded')?.message).toBe(`${degradedStreams}${suffix}`);
 });

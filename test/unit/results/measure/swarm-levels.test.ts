@@ -40,14 +40,14 @@ it('leaves other gauges as they are', () => {
 });
 
 it.each([
-  ['max>=8', 'pass', 8, undefined],
-  ['max>=9', 'fail', 8, undefined],
-  ['max<=4', 'pass', 4, 8],
-  ['max<=3', 'fail', 8, undefined],
-  ['min>=8', 'pass', 8, undefined],
-  ['value<=4', 'fail', 8, undefined],
+  ['max>=8', 'pass', 8],
+  ['max>=9', 'fail', 8],
+  ['max<=4', 'fail', 8],
+  ['max<=8', 'pass', 8],
+  ['min>=8', 'pass', 8],
+  ['value<=4', 'fail', 8],
 ])('evaluates %s with four on each of two nodes', (expression, ...expected) => {
   const context = { elapsedMs: 10_000, metrics: [SWARM_GAUGE] };
   const [result] = evaluateThresholds(aggregateOf(TWO_NODES), [thresholdOf(`rooms_open: ${expression}`)], context);
-  expect([result?.state, result?.observed, result?.swarmValue]).toEqual(expected);
+  expect([result?.state, result?.observed]).toEqual(expected);
 });

@@ -11,7 +11,6 @@ import { commonFactorsOf, commonFactorText } from '../../../../node/results/expl
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { type Attempts, addAttemptRow } from '../../../../node/results/measure/attempts.ts';
 import { dashboardView } from '../../../../node/results/present/live/dashboard-view.ts';
-import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { errorsSummarySchema } from '../../../../node/results/schemas/summary-sections.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { AttemptCounters } from '../../../../node/runtime/worker/attempt-counters.ts';
@@ -97,7 +96,7 @@ it('bounds the times of failures, whatever the order of the windows', () => {
 
 it('names a bad node in one note only', () => {
   const aggregate = simulateCalls(({ node }) => ({ failureRate: Number(node === 1) }));
-  const facts = sampleFacts({ revision: REVISION.declarations, nodes: NODES.map((node) => ({ ...sampleFacts().nodes[0]!, ...node })) });
+  const facts = sampleFacts({ nodes: NODES.map((node) => ({ ...sampleFacts().nodes[0]!, ...node })) });
   const codesOfNotes = (): string[] =>
     summarize(aggregate, facts).verdict.reasons.flatMap(({ code, message }) => (/n1(,| had)/.test(message) ? code : []));
   expect(codesOfNotes()).toEqual(['remarks']);
@@ -114,7 +113,7 @@ it('names a bad meeting instead of its node, live and in the summary, but still 
     { side: 'generator', group: 'phones', cause: 'sockets-exhausted', count: 180, example: '' },
   ] as const;
   addWindowToAggregate(aggregate, 'id1', makeWindow({ number: 62, startMs: 30_000, errors }));
-  const facts = sampleFacts({ revision: REVISION.declarations, nodes: NODES.map((node) => ({ ...sampleFacts().nodes[0]!, ...node })) });
+  const facts = sampleFacts({ nodes: NODES.map((node) => ({ ...sampleFacts().nodes[0]!, ...node })) });
   const liveFacts = { ...sampleDashboardFacts(), nodeNames: new Map(NODES.map(({ node, name }) => [node, name])) };
   for (const findings of [summarize(aggregate, facts).verdict.reasons, dashboardView(aggregate, liveFacts).troubles]) {
     const text = JSON.stringify(findings);

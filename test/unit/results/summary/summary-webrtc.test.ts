@@ -7,6 +7,7 @@ import { visitMetrics } from '../../../../node/endpoints/webrtc/metrics.ts';
 import { createWorstPairs } from '../../../../node/protocols/webrtc/worst-pairs.ts';
 import { runNotesOf } from '../../../../node/results/judge/notes/run-notes.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import type { SummaryFacts } from '../../../../node/results/measure/summary-facts.ts';
 import { rowsOf } from '../../../../node/results/present/outputs/rows.ts';
 import { renderSummary } from '../../../../node/results/present/terminal/summary.ts';
 import { summarySchema as summaryShape } from '../../../../node/results/schemas/summary.ts';
@@ -23,11 +24,11 @@ function windowOf(series: readonly Series[], index = 0): Window {
   return decoded.ok ? decoded.value : expect.fail(decoded.problems[0]?.message);
 }
 
-function reportOf(deltas: readonly Series[][]) {
+function reportOf(deltas: readonly Series[][], changes: Partial<SummaryFacts> = {}) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (const window of deltas.map(windowOf)) addWindowToAggregate(aggregate, 'node', window);
   const groups = ['browser', 'webrtc'].map((type) => ({ group: type, type, sessionsDue: 0, activePeakPlanned: 0 }));
-  const summary = summarize(aggregate, sampleFacts({ groups }));
+  const summary = summarize(aggregate, sampleFacts({ groups, ...changes }));
   summaryShape.parse(summary);
   return { aggregate, summary, text: renderSummary(summary, { color: false, columns: 140 }).join('\n') };
 }
@@ -133,7 +134,8 @@ it.each([
   const relayed = statistics.rate('webrtc_join_failed', { group: 'webrtc', ice_transport: 'turn-tls' });
   relayed.add(true, failed);
   if (joined > 0) relayed.add(false, joined);
-  const { reasons } = reportOf([statistics.snapshot().series]).summary.verdict;
+  const types = [{ type: 'webrtc', metrics: visitMetrics }];
+  const { reasons } = reportOf([statistics.snapshot().series], { types }).summary.verdict;
   expect(reasons.filter(({ code }) => code === 'transport-lost')).toMatchObject(messages.map((message) => ({ level: 'fail', message })));
 });
 

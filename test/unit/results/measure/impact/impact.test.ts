@@ -11,7 +11,6 @@ import { attributeOutage } from '../../../../../node/results/judge/fault-reasons
 import { junitText } from '../../../../../node/results/present/outputs/junit.ts';
 import { markdownText } from '../../../../../node/results/present/outputs/markdown.ts';
 import { renderSummary } from '../../../../../node/results/present/terminal/summary.ts';
-import { REVISION } from '../../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../../node/results/schemas/summary-types.ts';
 import { openRunFolder } from '../../../../../node/runtime/run-folder.ts';
@@ -78,7 +77,7 @@ describe('damage', () => {
       node,
       window: [5, 10, 32, 33, 60].includes(second) ? { ...window, health } : window,
     }));
-    const facts = { injections, revision: REVISION.generatorIndependence, thresholds: [thresholdOf('fault_damage', 'max<1s')] };
+    const facts = { injections, thresholds: [thresholdOf('fault_damage', 'max<1s')] };
     expect(summaryOf(windows, facts).verdict.verdict).toBe(expected);
   });
 
@@ -164,11 +163,10 @@ describe('damage', () => {
   });
 
   it.each([
-    [1, REVISION.declarations, 'unknown', 'ended too soon'],
-    [5, REVISION.declarations, 'not-recovered', 'had not fully recovered'],
-    [1, REVISION.deliveryAccount, 'not-recovered', 'had not fully recovered'],
-  ])('with %d s of load after the healing, in revision %d, is %s and fails its threshold', (leftS, revision, outcome, note) => {
-    const facts = { injections: [injectionOf('store', 30, SECONDS - leftS)], thresholds, revision };
+    [1, 'unknown', 'ended too soon'],
+    [5, 'not-recovered', 'had not fully recovered'],
+  ])('with %d s of load after the healing, is %s and fails its threshold', (leftS, outcome, note) => {
+    const facts = { injections: [injectionOf('store', 30, SECONDS - leftS)], thresholds };
     const summary = summaryOf([...planted({ errorRate: 0.5 }, 32, SECONDS - 1), ...unaffected], facts);
     expect(impactOf(summary)).toMatchObject({ outcome, recoveryMs: null, groups: { felt: ['east'], spared: ['west'] } });
     expect([summary.thresholds[0]!.state, summary.verdict.exitCode]).toEqual([outcome === 'unknown' ? 'no-samples' : 'fail', 99]);
@@ -214,7 +212,7 @@ describe('a run with callers and a scout', () => {
   it('shows drops without a fault only as an incident', () => {
     const { incidents, findings: _, ...others } = summaryOf(callers(), {});
     expect(incidents).toMatchObject([{ faults: [] }]);
-    expect(JSON.stringify(others)).not.toMatch(/session|"faults"|"hosts"/);
+    expect(JSON.stringify(others)).not.toMatch(/(?<!lost_)session|"faults"|"hosts"/);
   });
 
   it('names the fault during which an outage began', () => {
