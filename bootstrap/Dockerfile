@@ -11,9 +11,9 @@ ARG BASE_IMAGE=debian:bookworm-slim
 FROM ${BUILD_IMAGE} AS build
 WORKDIR /source
 COPY . .
-# A checkout is built here. The unpacked archive of `npm pack` is already built, and lacks only the runtime and the addons.
-RUN if [ -d tools ]; then npm ci; else npm pkg delete dependencies devDependencies && npm install --ignore-scripts; fi
-# The bundle has the licenses and the SBOM, but not the compiler for scripts and plug-ins.
+# A checkout is built here. The unpacked archive of `npm pack` is already built, and lacks only the addons.
+RUN if [ -d tools ]; then npm ci; else npm install --omit=dev --ignore-scripts; fi
+# The bundle has the build image's Node, the licenses and the SBOM, but not the compiler for scripts and plug-ins.
 RUN npm start --silent -- bundle --out /bundle.tar.gz && mkdir /program && tar -xzf /bundle.tar.gz -C /program --no-same-owner \
   && cp -R dist/node_modules/esbuild node_modules/@esbuild /program/dist/node_modules \
   && chmod -R a+rX /program

@@ -1,6 +1,5 @@
 // Vitest configuration for the whole repository. Tests are the `*.test.ts` files under test/, and run in forked
-// processes on the Node that started Vitest (the pinned runtime). tools/run-tests.ts adds the reporter that prints the
-// count line.
+// processes on the Node that started Vitest. tools/run-tests.ts adds the reporter that prints the count line.
 //
 // tools/tests/schedule.ts orders the projects. The files of `cpu` share one process per core. Those of `real` start programs
 // and open ports: each has its own process, with more processes than cores because they mostly wait. Those of `long` are

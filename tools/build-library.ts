@@ -96,7 +96,7 @@ export async function buildLibrary(folder: string, plugins: Plugin[]): Promise<v
     chunkNames: 'part-[hash]',
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     // CommonJS packages need `require`, which must not become a global in the user's process.
     banner: { js: "import { createRequire as libraryRequire } from 'node:module'; const require = libraryRequire(import.meta.url);" },
     plugins,

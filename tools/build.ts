@@ -1,9 +1,9 @@
 // `npm run build`: bundles the node into dist/quilt-swarm.mjs, the worker into dist/worker.mjs, and each cloud provider
 // into dist/clouds. The build starts several times faster than the sources and uses a third less memory. dist/ is
-// self-contained: it runs on any machine with Node 26, without node_modules, and is what `npm pack` packs (build-archive.ts).
+// self-contained: it runs on any machine with Node 26, without node_modules, and is what `npm pack` packs.
 //
-// `npm ci` also runs this script. `--out` selects another output folder, whose content is replaced. `--no-page` omits
-// the console's page.
+// npm also runs this script, through prepare.ts. `--out` selects another output folder, whose content is replaced. `--no-page`
+// omits the console's page.
 
 import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -11,7 +11,6 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { type BuildOptions, build, type Plugin, transformSync } from 'esbuild';
 import { NOTICES_FILE, SBOM_FILE } from '../bootstrap/bundle/notices.ts';
-import { chooseRuntime } from '../bootstrap/bundle/runtime.ts';
 import { cloudFiles } from '../bootstrap/cloud-registry.ts';
 import { permissionRows } from '../bootstrap/clouds/aws/permissions.ts';
 import { wallNowMs } from '../node/adapters/clock.ts';
@@ -167,32 +166,59 @@ function ec2Module(): string {
   return ["export { EC2Client } from '../dist-es/EC2Client.js';", ...commands].join('\n');
 }
 
+/** The schemas of EC2's commands are plain data, but esbuild keeps unused ones because of their computed keys. */
+const withPureSchemas = (source: string): string =>
+  source.replace(/\bvar ([\w$]+) = (\[[^;]*\]);$/gm, 'var $1 = /* @__PURE__ */ (() => $2)();');
+
+interface PackageRule {
+  readonly filter: RegExp;
+  readonly namespace?: string;
+  readonly rewrite: (source: string) => string;
+}
+
+const PACKAGE_RULES: readonly PackageRule[] = [
+  // Half of zod is its messages in other languages.
+  { filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/, rewrite: () => 'export {}' },
+  { filter: /client-ec2[\\/]dist-cjs[\\/]index\.js$/, rewrite: ec2Module },
+  { filter: /client-ec2[\\/]dist-es[\\/]schemas[\\/]/, rewrite: withPureSchemas },
+  // We use only the kubeconfig reader of the Kubernetes library, without its generated API classes, which alone use undici.
+  {
+    filter: /client-node[\\/]dist[\\/]gen[\\/]index\.js$/,
+    rewrite: () => "export * from './configuration.js'; export * from './servers.js';",
+  },
+  { filter: /^undici$/, namespace: 'unused', rewrite: () => 'export let Agent, ProxyAgent, fetch;' },
+  { filter: /[\\/]undici[\\/]index\.js$/, rewrite: () => UNDICI_DISPATCHERS },
+  // The dispatchers use these modules only for undici's own FormData class, which is not exported here.
+  { filter: /[\\/]undici[\\/]lib[\\/]web[\\/]/, rewrite: () => 'exports.webidl = { is: { FormData: () => false } };' },
+  // The portable HTTP parser is fast enough for API calls.
+  { filter: /llhttp_simd-wasm\.js$/, rewrite: () => "module.exports = require('./llhttp-wasm.js');" },
+];
+/** The rules that have changed no file yet. An upgrade of a package can move or reword the files that a rule expects. */
+const idleRules = new Set(PACKAGE_RULES);
+
 /** Removes startup work that packages do for rarely used features. */
 const cheaperPackages: Plugin = {
   name: 'cheaper-packages',
   setup({ onResolve, onLoad }) {
-    // Half of zod is its messages in other languages.
-    onLoad({ filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }));
-    onLoad({ filter: /client-ec2[\\/]dist-cjs[\\/]index\.js$/ }, () => ({ contents: ec2Module() }));
-    // The schemas of the commands are plain data, but esbuild keeps unused ones because of their computed keys.
-    onLoad({ filter: /client-ec2[\\/]dist-es[\\/]schemas[\\/]/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replace(/\bvar ([\w$]+) = (\[[^;]*\]);$/gm, 'var $1 = /* @__PURE__ */ (() => $2)();'),
-    }));
-    // We use only the kubeconfig reader of the Kubernetes library, without its generated API classes, which alone use undici.
-    onLoad({ filter: /client-node[\\/]dist[\\/]gen[\\/]index\.js$/ }, () => ({
-      contents: "export * from './configuration.js'; export * from './servers.js';",
-    }));
     onResolve({ filter: /^undici$/ }, ({ path, importer }) =>
       importer.includes('@kubernetes') ? { path, namespace: 'unused' } : undefined,
     );
-    onLoad({ filter: /[\\/]undici[\\/]index\.js$/ }, () => ({ contents: UNDICI_DISPATCHERS }));
-    // The dispatchers use these modules only for undici's own FormData class, which is not exported here.
-    onLoad({ filter: /[\\/]undici[\\/]lib[\\/]web[\\/]/ }, () => ({ contents: 'exports.webidl = { is: { FormData: () => false } };' }));
-    // The portable HTTP parser is fast enough for API calls.
-    onLoad({ filter: /llhttp_simd-wasm\.js$/ }, () => ({ contents: "module.exports = require('./llhttp-wasm.js');" }));
-    onLoad({ filter: /./, namespace: 'unused' }, () => ({ contents: 'export let Agent, ProxyAgent, fetch;' }));
+    for (const rule of PACKAGE_RULES) {
+      const { filter, namespace = 'file', rewrite } = rule;
+      onLoad({ filter, namespace }, ({ path }) => {
+        const source = namespace === 'file' ? readFileSync(path, 'utf8') : '';
+        const contents = rewrite(source);
+        if (contents !== source) idleRules.delete(rule);
+        return { contents };
+      });
+    }
   },
 };
+
+function assertRulesApplied(): void {
+  const filters = [...idleRules].map(({ filter }) => filter).join(', ');
+  if (idleRules.size > 0) throw new Error(`no file was changed by ${filters}: adapt PACKAGE_RULES in tools/build.ts to the package`);
+}
 
 /**
  * Importing a built-in module reads all of its exports, including those that load on first use, such as the WebSocket
@@ -360,8 +386,7 @@ async function bundleEntries(entries: readonly Entry[]): Promise<void> {
 }
 
 function writeNotices(): void {
-  const runtime = chooseRuntime();
-  const inventory = inventoryOf(rootPath, moduleGraph, runtime.ok ? runtime.value : process.execPath);
+  const inventory = inventoryOf(rootPath, moduleGraph);
   cpSync(join(rootPath, 'LICENSE'), join(distPath, 'LICENSE'));
   writeFileSync(join(distPath, NOTICES_FILE), renderNotices(inventory));
   writeFileSync(join(distPath, SBOM_FILE), renderSbom(inventory));
@@ -374,9 +399,10 @@ await bundleEntries(plainCloudEntries);
 // Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.
 await bundleEntries(nodeEntries);
 try {
+  assertRulesApplied();
   writeNotices();
 } catch (error) {
-  // A build without its notices must not count as complete.
+  // A build that fails here must not count as complete.
   rmSync(join(distPath, 'quilt-swarm.mjs'));
   throw error;
 }

@@ -15,13 +15,13 @@ function hasChangedSince(path: string, sinceMs: number): boolean {
 }
 
 /** Returns true if dist/ is complete, including the console's page, and no input has changed since its build started. */
-function hasCurrentBuild(rootPath: string): boolean {
+export function hasCurrentBuild(rootPath: string, furtherInputs: readonly string[] = []): boolean {
   // The build gives this file the time at which it started, and writes the SBOM last.
   const entryPath = join(rootPath, 'dist', 'quilt-swarm.mjs');
   const requiredPaths = [entryPath, join(rootPath, 'dist', SBOM_FILE), join(rootPath, 'dist', 'console', 'index.html')];
   if (!requiredPaths.every((path) => existsSync(path))) return false;
   const startedMs = statSync(entryPath).mtimeMs;
-  return !INPUTS.some((input) => hasChangedSince(join(rootPath, input), startedMs));
+  return ![...INPUTS, ...furtherInputs].some((input) => hasChangedSince(join(rootPath, input), startedMs));
 }
 
 /** Copies dist/ to `folder` if it is current. Otherwise returns false, and the caller must build the program. */

@@ -14,6 +14,7 @@ import { ASTERISK_IMAGE, canRunAsterisk } from './lab/asterisk.ts';
 import { baseDebian, missingForBoots } from './lab/boot/base.ts';
 import { cachedDebian } from './lab/boot/debian.ts';
 import { hasZooKeeper } from './lab/dependencies.ts';
+import { hasWhepServer, WHEP_SERVER_PACKAGE } from './lab/janus/whep-server.ts';
 import { hasKamailioWebSocket } from './lab/kamailio-modules.ts';
 import { canRunVictoriaMetrics, VICTORIA_METRICS_IMAGE } from './lab/victoria-metrics.ts';
 
@@ -56,6 +57,7 @@ const COUNTERPARTS: readonly Counterpart[] = [
   { programs: ['node-red'], npmPackage: 'node-red@4.1.18' },
   { programs: ['postman-to-k6'], npmPackage: '@apideck/postman-to-k6@1.13.0', postinstall: '@apideck/postman-to-k6' },
   { programs: ['openapi2postmanv2'], npmPackage: 'openapi-to-postmanv2@6.4.6' },
+  { programs: ['janus-whep-server'], npmPackage: WHEP_SERVER_PACKAGE, isInstalled: hasWhepServer },
   MEDIASOUP,
 ];
 
@@ -74,12 +76,12 @@ const npm = (...args: string[]): boolean => spawnSync('npm', args, { stdio: 'inh
 
 function installFromNpm(missing: readonly Counterpart[]): void {
   const prefix = join(INSTALL_FOLDER, 'npm');
-  for (const { npmPackage, postinstall, programs } of missing) {
+  for (const { npmPackage, postinstall, programs, isInstalled } of missing) {
     if (npmPackage === undefined) continue;
     out(`installing ${npmPackage}`);
     if (!npm('install', '--global', '--prefix', prefix, '--ignore-scripts', '--no-audit', '--no-fund', npmPackage)) continue;
     const isBuilt = postinstall === undefined || npm('run', 'postinstall', '--prefix', join(prefix, 'lib/node_modules', postinstall));
-    if (isBuilt) linkIntoPath(prefix, programs);
+    if (isBuilt && isInstalled === undefined) linkIntoPath(prefix, programs);
   }
 }
 

@@ -40,4 +40,5 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: npm audit --omit=dev --audit-level=high
+      # The packages that the build bundles are development dependencies.
+      - run: npm audit --include=dev --audit-level=high

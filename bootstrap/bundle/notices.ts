@@ -34,29 +34,37 @@ const ADDON_PURL = /^pkg:npm\/%40(koromix|node-datachannel)\/([^@]+)@/;
 /** An item of a list in the SBOM: a reference, a component, or the dependencies of one. */
 type SbomItem = string | { readonly purl?: string; readonly ref?: string };
 
+const purlOf = (item: SbomItem): string => (typeof item === 'string' ? item : (item.purl ?? item.ref ?? ''));
+
 /** Replaces each item about an addon of the build's platform with one for each packed platform. They have the same version and license. */
 function withPackedAddons(items: readonly SbomItem[], runtimes: readonly Runtime[]): SbomItem[] {
   const packed = runtimes.flatMap(({ platform }) => addonPackagesOf(platform));
   const texts = items.flatMap((item) => {
     const text = JSON.stringify(item);
-    const [, scope, builtName] = ADDON_PURL.exec(typeof item === 'string' ? item : (item.purl ?? item.ref ?? '')) ?? [];
+    const [, scope, builtName] = ADDON_PURL.exec(purlOf(item)) ?? [];
     if (builtName === undefined) return [text];
     return packed.filter((name) => name.startsWith(`@${scope}/`)).map((name) => text.replaceAll(builtName, basename(name)));
   });
   return [...new Set(texts)].map((text) => JSON.parse(text));
 }
 
+/** Replaces each item about the Node of the build with one for each packed version. */
+function withPackedNodes(items: readonly SbomItem[], versions: readonly string[]): SbomItem[] {
+  return items.flatMap((item) => {
+    const purl = purlOf(item);
+    if (!purl.startsWith(NODE_PURL_PREFIX)) return [item];
+    return versions.map((version) => JSON.parse(JSON.stringify(item).replaceAll(purl.slice(NODE_PURL_PREFIX.length), version)));
+  });
+}
+
 /** Adapts the SBOM of the build to the runtimes of a bundle. */
 export function sbomFor(builtSbom: string, runtimes: readonly Runtime[]): string {
-  const version = runtimes.map(({ path }) => describeRuntime(path).version).findLast((each) => each !== undefined);
-  if (version === undefined) return builtSbom;
-  const node = nodeIdentity(version);
+  const versions = [...new Set(runtimes.flatMap(({ path }) => describeRuntime(path).version ?? []))];
+  if (versions.length === 0) return builtSbom;
   const hasOtherPlatforms = runtimes.some(({ platform }) => platform !== HOST_PLATFORM);
-  // JSON.parse visits the fields of a component before the component.
   const sbom = JSON.parse(builtSbom, (_key, value) => {
-    if (typeof value === 'string') return value.startsWith(NODE_PURL_PREFIX) ? node.purl : value;
-    if (Array.isArray(value) && hasOtherPlatforms) return withPackedAddons(value, runtimes);
-    return value?.purl === node.purl ? { ...value, ...node } : value;
+    if (!Array.isArray(value)) return value;
+    return withPackedNodes(hasOtherPlatforms ? withPackedAddons(value, runtimes) : value, versions);
   });
   if (runtimes.some(({ libatomicPath }) => libatomicPath !== undefined)) {
     sbom.components.push(LIBATOMIC_COMPONENT);

@@ -1,4 +1,4 @@
-// Downloads a package that npm did not install because it is for another platform. The user's npm makes the request, so that
+// Downloads a runtime or an addon that a bundle needs and this computer lacks. The user's npm makes the request, so that
 // its registry, login, proxy and certificates apply. Only an archive with the recorded hash is unpacked into the cache.
 
 import { execFile } from 'node:child_process';

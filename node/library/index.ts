@@ -1,5 +1,5 @@
 // The public module `quilt-swarm`: runs a scenario from a program (docs/write/plugins.md). It starts the command as a child
-// process, which finds a suitable runtime by itself, so this module must use nothing newer than Node 20.
+// process.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { obtainPackage } from '../../bootstrap/bundle/npm-package.ts';
+import pinnedPackages from '../../bootstrap/bundle/pinned-packages.json' with { type: 'json' };
 import { ARCHITECTURES, addonPackagesOf, linuxPlatform } from '../../bootstrap/bundle/platform.ts';
 import { selfSigned } from '../../tools/self-signed.ts';
 import { unwrap } from '../support/unwrap.ts';
@@ -79,10 +80,11 @@ it('says where to put the archive if there is no npm, and verifies it there too'
   expect([(await obtain(Buffer.from('other'))).ok, (await obtain()).ok]).toEqual([false, true]);
 });
 
-it('records the versions and hashes of the lockfile; after an upgrade, -u updates them', async () => {
+it('records the addons with the versions and hashes of the lockfile; after an upgrade, -u updates them', async () => {
   const { packages } = JSON.parse(readFileSync(new URL('../../package-lock.json', import.meta.url), 'utf8'));
-  const names = ARCHITECTURES.map(linuxPlatform).flatMap((platform) => [`node-${platform}`, ...addonPackagesOf(platform)]);
+  const names = ARCHITECTURES.map(linuxPlatform).flatMap(addonPackagesOf);
   const locked = names.map((name) => ({ name, ...packages[`node_modules/${name}`] }));
-  const text = `${JSON.stringify(locked, ['name', 'version', 'integrity'], 2)}\n`;
+  const runtimes = pinnedPackages.filter(({ name }) => name.startsWith('node-'));
+  const text = `${JSON.stringify([...runtimes, ...locked], ['name', 'version', 'integrity'], 2)}\n`;
   await expect(text).toMatchFileSnapshot('../../bootstrap/bundle/pinned-packages.json');
 });

@@ -54,13 +54,12 @@ describe('package.json', () => {
     });
 
   it('declares the packages that the program imports, at exactly their bundled versions', () => {
-    // The mesh imports only types from this package.
-    const { '@libp2p/interface': interfaceVersion, ...required } = manifest.dependencies;
-    // It patches a private member of this one through Noise, so there must be only one copy.
-    const utilsVersion = required['@libp2p/utils'];
-    const optional = purlsOf(manifest.optionalDependencies);
-    const imported = sbom.dependencies[0]?.dependsOn.filter((purl) => purl.startsWith('pkg:npm/') && !optional.includes(purl));
-    expect(imported).toEqual(purlsOf(required).sort());
+    const declared = purlsOf({ ...manifest.dependencies, ...manifest.devDependencies, ...manifest.optionalDependencies });
+    const imported = sbom.dependencies[0]?.dependsOn.filter((purl) => purl.startsWith('pkg:npm/'));
+    expect(imported).toContain(npmPurl('libp2p', manifest.devDependencies.libp2p));
+    expect(imported?.filter((purl) => !declared.includes(purl))).toEqual([]);
+    // The mesh patches a private member of @libp2p/utils through Noise, so there must be only one copy.
+    const { '@libp2p/interface': interfaceVersion, '@libp2p/utils': utilsVersion } = manifest.devDependencies;
     expect([versionsOf('@libp2p/interface'), versionsOf('@libp2p/utils')]).toEqual([[interfaceVersion], [utilsVersion]]);
   });
 });
@@ -122,6 +121,14 @@ describe('the notices and the SBOM', () => {
     const packedSbom: Sbom = JSON.parse(sbomFor(readText(distFolder, SBOM_FILE), runtimes));
     expect(packedSbom.components.filter(({ name }) => name === 'libatomic')).toHaveLength(1);
     expectConnected(packedSbom);
+  });
+
+  it('list each packed version of Node', () => {
+    const downloaded = join(folderWith({ 'bin/node': '', 'package.json': '{"version":"26.99.0"}' }), 'bin/node');
+    const runtimes = [process.execPath, downloaded].map((path) => ({ platform: HOST_PLATFORM, path }));
+    const mixed: Sbom = JSON.parse(sbomFor(readText(distFolder, SBOM_FILE), runtimes));
+    expect(mixed.components.filter(({ name }) => name === 'node')).toMatchObject([process.versions.node, '26.99.0'].map(nodeIdentity));
+    expectConnected(mixed);
   });
 
   it('list the addons of each packed platform', () => {

@@ -1,17 +1,21 @@
-// Tests quilt-swarm as users receive it: packed from this tree, installed by npm into an empty folder, and run on the
-// system's Node by a user other than root. test/long/swarm/demo.test.ts runs the demo from the same installation.
+// Tests quilt-swarm as users receive it: packed from this tree, installed by npm into an empty folder, and run by a user
+// other than root, who also installs it globally. test/long/swarm/demo.test.ts runs the demo from the first installation.
 
 import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
 import pinnedPackages from '../../bootstrap/bundle/pinned-packages.json' with { type: 'json' };
+import { canPack } from '../../bootstrap/bundle/runtime.ts';
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import type { RunResult } from '../../node/library/index.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../node/target/target.ts';
 import { KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
 import {
+  copyTree,
   giveToUser,
   type Installation,
   isRequested,
@@ -21,6 +25,7 @@ import {
   rootPath,
   run,
   serve,
+  sharedArchive,
   sharedInstallation,
   TIMEOUT_MS,
   userCache,
@@ -34,7 +39,7 @@ import { usePrograms } from '../support/use-programs.ts';
 const launches = isRequested ? needs('curl') : onRequest;
 const bundles = needsAll(onRequest, linux);
 
-/** A project with quilt-swarm has these libraries without installing them (tools/build-archive.ts). */
+/** A project with quilt-swarm has these libraries without installing them (package.json: dependencies). */
 const SCRIPT = `import type { User } from 'quilt-swarm/script';
 import { WebSocket } from 'ws';
 import { parse } from 'yaml';
@@ -62,11 +67,19 @@ function shorten(path: string): void {
   writeFileSync(path, scenario.replace('p(95)<500', 'p(95)<5000').replace('uniform: [500ms, 2s]', 'uniform: [100ms, 300ms]'));
 }
 
-async function expectPageServed(node: string, folder: string, command: string): Promise<void> {
-  const link = await serve(node, folder, command, 'console', '--listen', '0');
+async function expectPageServed(folder: string, command: string): Promise<void> {
+  const link = await serve(folder, command, 'console', '--listen', '0');
   const response = await fetch(new URL('/', link));
   expect(await response.text()).toContain('<script');
 }
+
+const INSTALLED_BYTES_MAX = 90e6;
+
+const filesIn = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap((entry) =>
+    entry.isFile() ? join(entry.parentPath, entry.name) : [],
+  );
+const sizeBytesOf = (folder: string): number => filesIn(folder).reduce((sum, path) => sum + statSync(path).size, 0);
 
 describe('npm', () => {
   it('prints no warning', () => {
@@ -80,26 +93,22 @@ describe('npm', () => {
     expect(packages.length, packages.join(' ')).toBeLessThanOrEqual(15);
   });
 
-  it('installs at most 73 MB beside the runtime', () => {
-    const files = readdirSync(installation.packages, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-    const ownFiles = files.filter(({ parentPath }) => !parentPath.startsWith(join(installation.packages, 'node-linux-')));
-    const sizeBytes = ownFiles.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
-    expect(sizeBytes).toBeLessThanOrEqual(73e6);
+  it('installs at most 90 MB', () => {
+    expect(sizeBytesOf(installation.packages)).toBeLessThanOrEqual(INSTALLED_BYTES_MAX);
   });
 });
 
-describe("installed into an empty folder, on the system's Node", { timeout: TIMEOUT_MS }, () => {
+describe('installed into an empty folder', { timeout: TIMEOUT_MS }, () => {
   const folder = giveToUser(pathTo('folder'));
-  let node: string;
   let command: string;
-  const quilt = (...args: string[]) => run(node, folder, command, ...args);
+  const quilt = (...args: string[]) => run(folder, command, ...args);
   let targetUrl: string;
   let target: string;
 
   beforeAll(async () => {
-    ({ systemNode: node, command } = installation);
+    ({ command } = installation);
     symlinkSync(installation.packages, join(folder, 'node_modules'));
-    targetUrl = JSON.parse(await serve(node, folder, command, 'target', '--port', '0')).url;
+    targetUrl = JSON.parse(await serve(folder, command, 'target', '--port', '0')).url;
     target = `target=${targetUrl}`;
   }, TIMEOUT_MS);
 
@@ -132,22 +141,21 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     const project = join(folder, 'plugins');
     const graphite = await createPluginProject(project);
     // These tools are in the checkout, which an ordinary user may not be allowed to read.
-    const runTool = (path: string, ...args: string[]) =>
-      run(process.execPath, project, process.execPath, join(rootPath, 'node_modules', path), ...args);
+    const runTool = (path: string, ...args: string[]) => run(project, process.execPath, join(rootPath, 'node_modules', path), ...args);
     await runTool('typescript/bin/tsc');
     const vitest = await runTool('vitest/vitest.mjs', 'run', '--globals', '--no-cache', '--reporter=tap-flat', 'plugins.spec.js');
     expect(vitest.stdout.match(/^ok /gm)).toHaveLength(2);
     giveToUser(project);
     const [tests, { stdout }] = await Promise.all([
-      run(installation.runtime, project, 'node', '--test-reporter=tap', 'plugins.test.ts'),
-      run(node, project, node, 'run.mjs'),
+      run(project, 'node', '--test-reporter=tap', 'plugins.test.ts'),
+      run(project, 'node', 'run.mjs'),
     ]);
     expect(tests.stdout).toMatch(/# pass 41\n# fail 0\n/);
     const { exitCode, summary, stderr } = JSON.parse(stdout) as RunResult;
     expectPassed(exitCode, JSON.stringify(summary), stderr);
     expect(summary?.thresholds.map(({ state }) => state)).toEqual(['pass']);
     expect(JSON.stringify(summary?.faults)).toContain('is in maintenance mode');
-    await run(node, project, command, 'report', '--source', `./graphite-source.ts=${graphite.apiUrl}`, '--out', 'html=report.html');
+    await run(project, command, 'report', '--source', `./graphite-source.ts=${graphite.apiUrl}`, '--out', 'html=report.html');
     const { lines, sawMaintenance } = graphite.close();
     expect([sawMaintenance, readdirSync(join(project, 'site'))]).toEqual([true, []]);
     const nodes = lines.flatMap((line) => /^tcp_connect_duration;.*node=([^; ]+)/.exec(line)?.[1] ?? []);
@@ -156,7 +164,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     expect(readFileSync(join(project, 'report.html'), 'utf8')).toContain('graphite-web-1');
   });
 
-  it('serves the page', () => expectPageServed(node, folder, command));
+  it('serves the page', () => expectPageServed(folder, command));
 
   it.skipIf(launches.isMissing)(launches.title('launches instances of the local cloud'), async () => {
     await quilt('launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '-e', target, '--json');
@@ -167,47 +175,47 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     onTestFinished(ec2.close);
     ec2.dateBy(wallNowMs);
     const variables = [`AWS_ENDPOINT_URL=${ec2.url}`, `AWS_ACCESS_KEY_ID=${KEY_ID}`, 'AWS_SECRET_ACCESS_KEY=not-a-secret'];
-    await run(node, folder, 'env', ...variables, command, 'doctor', '--cloud', 'aws:eu-central-1');
+    await run(folder, 'env', ...variables, command, 'doctor', '--cloud', 'aws:eu-central-1');
     expect(ec2.log).toContain('RunInstances');
   });
 
   it.skipIf(bundles.isMissing)(bundles.title('bundles itself for hosts of both architectures'), async () => {
     // The user may have no access to the registry's settings, so the archives are supplied as the manual describes.
-    const foreign = pinnedPackages.filter(({ name }) => !name.includes(process.arch)).map(({ name, version }) => `${name}@${version}`);
+    const isShared = !canPack({ buildVariables: process.config.variables, isMusl: false }, false);
+    const needed = pinnedPackages.filter(({ name }) => name.includes('linux') && (isShared || !name.includes(process.arch)));
+    const specs = needed.map(({ name, version }) => `${name}@${version}`);
     const cache = join(userCache, 'quilt-swarm', 'packages');
     mkdirSync(cache, { recursive: true });
-    await run(process.execPath, pathTo('downloads'), 'npm', 'pack', '--silent', '--pack-destination', cache, ...foreign);
+    await run(pathTo('downloads'), 'npm', 'pack', '--silent', '--pack-destination', cache, ...specs);
     giveToUser(userCache);
     await quilt('bundle', '--arch', 'amd64,arm64', '--out', 'all.tar.gz');
 
     const there = giveToUser(pathTo('there'));
-    await run(node, there, 'tar', '-xzf', join(folder, 'all.tar.gz'));
+    await run(there, 'tar', '-xzf', join(folder, 'all.tar.gz'));
     const platformFiles = ['linux-x64', 'linux-arm64'].flatMap((platform) => [
       `runtime/${platform}/node`,
-      `runtime/${platform}/LICENSE`,
       `dist/node_modules/@koromix/koffi-${platform}`,
       `dist/node_modules/@node-datachannel/${platform}-gnu`,
     ]);
-    expect([...LEGAL_FILES, ...platformFiles].filter((path) => !existsSync(join(there, path)))).toEqual([]);
-    const findings = JSON.parse((await run(node, there, './quilt-swarm', 'doctor', '--json')).stdout);
+    const nodeLicense = `runtime/linux-${process.arch === 'x64' ? 'arm64' : 'x64'}/LICENSE`;
+    expect([...LEGAL_FILES, nodeLicense, ...platformFiles].filter((path) => !existsSync(join(there, path)))).toEqual([]);
+    const findings = JSON.parse((await run(there, './quilt-swarm', 'doctor', '--json')).stdout);
     expect(findings).toMatchObject({ ready: true });
     expect(JSON.stringify(findings)).toContain('sendmmsg');
   });
 
   it.skipIf(linux.isMissing)(linux.title('loads the native addons'), async () => {
     const loadAddons = "require('koffi').load('libc.so.6'); require('node-datachannel').cleanup()";
-    await run(process.execPath, join(installation.packages, 'quilt-swarm', 'dist'), 'node', '-e', loadAddons);
+    await run(join(installation.packages, 'quilt-swarm', 'dist'), 'node', '-e', loadAddons);
   });
 });
 
-describe('installed on Node 26, without the optional runtime and addons', { timeout: TIMEOUT_MS }, () => {
-  const folder = giveToUser(pathTo('without-runtime'));
+describe('installed without the optional addons', { timeout: TIMEOUT_MS }, () => {
+  const folder = giveToUser(pathTo('without-addons'));
   const command = join(folder, 'node_modules', '.bin', 'quilt-swarm');
-  let node: string;
-  const quilt = (...args: string[]) => run(node, folder, command, ...args);
+  const quilt = (...args: string[]) => run(folder, command, ...args);
 
   beforeAll(() => {
-    node = installation.runtime;
     // Plug-ins need the compiler.
     for (const name of ['quilt-swarm', '.bin/quilt-swarm', '@esbuild'])
       cpSync(join(installation.packages, name), join(folder, 'node_modules', name), { recursive: true, verbatimSymlinks: true });
@@ -233,10 +241,53 @@ describe('installed on Node 26, without the optional runtime and addons', { time
       `import { run } from 'quilt-swarm';
       console.log(JSON.stringify(await run('mine.yaml', { variables: { target: '${target.url}' } })));`,
     );
-    const { exitCode, summary, stderr } = JSON.parse((await run(node, folder, node, 'run.mjs')).stdout) as RunResult;
+    const { exitCode, summary, stderr } = JSON.parse((await run(folder, 'node', 'run.mjs')).stdout) as RunResult;
     expectPassed(exitCode, JSON.stringify(summary), stderr);
     expect(summary?.thresholds.map(({ state }) => state)).toEqual(Array(5).fill('pass'));
   });
 
-  it('serves the page', () => expectPageServed(node, folder, command));
+  it('serves the page', () => expectPageServed(folder, command));
+});
+
+describe.skipIf(onRequest.isMissing)(onRequest.title('installed globally without root'), { timeout: TIMEOUT_MS }, () => {
+  /** This is on disk, because npm installs all build tools below it. */
+  let cache: string;
+  beforeAll(async () => {
+    cache = giveToUser(await mkdtemp(join(tmpdir(), 'quilt-npm-cache-')));
+  });
+  afterAll(() => rm(cache, { recursive: true, force: true }), TIMEOUT_MS);
+
+  async function expectWorkingInstallation(prefix: string, source: string): Promise<void> {
+    const registry = (await run(pathTo(), 'npm', 'config', 'get', 'registry')).stdout.trim();
+    await run(giveToUser(prefix), 'npm', 'install', '--global', '--prefix', prefix, '--cache', cache, '--registry', registry, source);
+    expect(sizeBytesOf(prefix)).toBeLessThanOrEqual(INSTALLED_BYTES_MAX);
+
+    const installed = join(prefix, 'lib', 'node_modules', 'quilt-swarm');
+    expect(readFileSync(join(installed, 'package.json'), 'utf8')).toBe(readFileSync(join(rootPath, 'package.json'), 'utf8'));
+    // The names of page assets and bundle chunks contain a hash that depends on the build location.
+    const withoutHash = (path: string): string => path.replace(/-[\w-]{8}\.(m?js|css)\b/, '.$1');
+    const paths = new Set(filesIn(installed).map((path) => withoutHash(relative(installed, path))));
+    expect((await sharedArchive()).files.map(({ path }) => withoutHash(path)).filter((path) => !paths.has(path))).toEqual([]);
+    const importsLibraries = "for (const name of ['ws', 'yaml', 'zod']) await import(name)";
+    await run(installed, 'node', '--input-type=module', '--eval', importsLibraries);
+
+    const { stdout } = await run(prefix, join(prefix, 'bin', 'quilt-swarm'), 'demo', '--json');
+    expect((JSON.parse(stdout) as Summary).thresholds).toHaveLength(12);
+  }
+
+  it('runs the demo from the archive', async () => {
+    await expectWorkingInstallation(pathTo('from-archive'), (await sharedArchive()).path);
+  });
+
+  it('runs the demo from a git URL', async (context) => {
+    usePrograms(context, 'git');
+    const repository = pathTo('repository');
+    copyTree(repository);
+    giveToUser(repository);
+    const git = (...args: string[]) => run(repository, 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
+    await git('init', '--quiet');
+    await git('add', '.');
+    await git('commit', '--quiet', '--message', 'all');
+    await expectWorkingInstallation(pathTo('from-git'), `git+file://${repository}`);
+  });
 });

@@ -27,15 +27,13 @@ import { createMemoryFolder } from './memory-folder.ts';
 import { needFor } from './prerequisites.ts';
 import { expectPassed, readSummaryText } from './results/verdicts.ts';
 import { buildFolder, linkProgram } from './shared-build.ts';
-import { findOlderNode } from './swarm/older-node.ts';
 
 export const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = createMemoryFolder('quilt-package-');
 chmodSync(scratchPath, 0o755);
 export const pathTo = (...names: string[]): string => join(scratchPath, ...names);
 export const { version } = manifest;
-export const olderNodePath = findOlderNode();
-/** The timeout is long because npm unpacks a runtime while other tests are running. */
+/** The timeout is long because npm installs packages while other tests are running. */
 export const TIMEOUT_MS = 600_000;
 
 /** The most expensive tests run only on request. */
@@ -48,13 +46,6 @@ afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
   await rm(scratchPath, { recursive: true, force: true, maxRetries: 3 });
 }, 2 * TIMEOUT_MS);
-
-/** Returns a folder that contains only this Node, because its own folder may hold all system programs. */
-function folderWithNode(node: string): string {
-  const folder = pathTo('runtimes', node.replaceAll('/', '-'));
-  if (mkdirSync(folder, { recursive: true }) !== undefined) symlinkSync(node, join(folder, 'node'));
-  return folder;
-}
 
 const NOBODY = '65534:65534';
 
@@ -70,15 +61,22 @@ export const userCache = join(userHome, 'cache');
 /** Another user cannot write to the folders of the test run. */
 const USER_VARIABLES = { HOME: userHome, XDG_STATE_HOME: join(userHome, 'state'), NODE_COMPILE_CACHE: join(userHome, 'compiled') };
 
-/** Returns the options with which npm or the installed command runs in `folder`, as its owner and on this Node. */
-export function spawnOptions(node: string, folder: string): { cwd: string; env: NodeJS.ProcessEnv; uid?: number; gid?: number } {
+/** A version manager may have put Node into the home folder of root, in which case the user gets a copy. */
+const nodeFolder = pathTo('runtime');
+mkdirSync(nodeFolder);
+const canUserStartNode = spawnSync(process.execPath, ['--version'], spawnOptions(userHome)).status === 0;
+if (canUserStartNode) symlinkSync(process.execPath, join(nodeFolder, 'node'));
+else cpSync(process.execPath, join(nodeFolder, 'node'));
+
+/** Returns the options with which npm or the installed command runs in `folder`, as its owner. */
+export function spawnOptions(folder: string): { cwd: string; env: NodeJS.ProcessEnv; uid?: number; gid?: number } {
   const { uid, gid } = statSync(folder);
   const isOtherUser = uid !== process.getuid?.();
   const env = {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
     ...(isOtherUser && USER_VARIABLES),
     XDG_CACHE_HOME: userCache,
-    PATH: [folderWithNode(node), process.env.PATH].join(delimiter),
+    PATH: [nodeFolder, process.env.PATH].join(delimiter),
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',
     npm_config_update_notifier: 'false',
@@ -93,9 +91,9 @@ export interface Output {
 }
 
 /** Avoids `spawnSync`: a command can take minutes under load, and a test process that blocks for that long is killed. */
-export async function run(node: string, folder: string, command: string, ...args: string[]): Promise<Output> {
+export async function run(folder: string, command: string, ...args: string[]): Promise<Output> {
   mkdirSync(folder, { recursive: true });
-  const child = spawn(command, args, { ...spawnOptions(node, folder), stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
+  const child = spawn(command, args, { ...spawnOptions(folder), stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
   const ended = new Promise((resolve, reject) => child.once('close', resolve).once('error', reject));
   const [stdout, stderr, status] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
   const output = `${command} ${args.join(' ')}: ${stderr}`;
@@ -105,8 +103,8 @@ export async function run(node: string, folder: string, command: string, ...args
 }
 
 /** Starts a long-running command and returns its first line of output. */
-export async function serve(node: string, folder: string, command: string, ...args: string[]): Promise<string> {
-  const child = spawn(command, args, { ...spawnOptions(node, folder), stdio: ['ignore', 'pipe', 'ignore'] });
+export async function serve(folder: string, command: string, ...args: string[]): Promise<string> {
+  const child = spawn(command, args, { ...spawnOptions(folder), stdio: ['ignore', 'pipe', 'ignore'] });
   children.push(child);
   return new Promise((resolve) => createInterface({ input: child.stdout }).once('line', resolve));
 }
@@ -129,12 +127,6 @@ export function createLockedProject(folder: string): void {
   writeFileSync(join(folder, 'package.json'), '{}');
 }
 
-/** Installs into a new project. */
-export function install(folder: string, source: string): Promise<Output> {
-  createLockedProject(folder);
-  return run(process.execPath, folder, 'npm', 'install', source);
-}
-
 /** Returns a folder that lasts for the test run. If several files fill it at once, the first to finish wins. */
 async function sharedFolder(name: string, fill: (folder: string) => Promise<void>): Promise<string> {
   const folder = join(buildFolder(), name);
@@ -150,54 +142,36 @@ async function sharedFolder(name: string, fill: (folder: string) => Promise<void
   return folder;
 }
 
-/** Prepares a checkout in which `npm pack` runs the real scripts, but `buildScript` in place of the build. */
-export function replaceBuild(checkout: string, buildScript: string): void {
-  writeFileSync(join(checkout, 'tools', 'build.ts'), buildScript);
-  // npm would read every package below a link to all of node_modules.
-  mkdirSync(join(checkout, 'node_modules', 'vite'), { recursive: true });
-  symlinkSync(join(rootPath, 'node_modules', 'tar'), join(checkout, 'node_modules', 'tar'));
-}
-
 /** Returns what `npm pack` makes of this tree with the test run's shared build. */
 export async function sharedArchive(): Promise<Packed> {
   const folder = await sharedFolder('archive', async (draft) => {
     copyTree(pathTo('tree'));
-    replaceBuild(pathTo('tree'), '');
     await linkProgram(pathTo('tree', 'dist'), { hasPage: true });
-    const { stdout } = await run(process.execPath, pathTo('tree'), 'npm', 'pack', '--json', '--silent', '--pack-destination', draft);
+    const { stdout } = await run(pathTo('tree'), 'npm', 'pack', '--json', '--ignore-scripts', '--pack-destination', draft);
     writeFileSync(join(draft, 'packed.json'), stdout);
   });
   const [{ filename, files }] = JSON.parse(readFileSync(join(folder, 'packed.json'), 'utf8'));
   return { files, path: join(folder, filename) };
 }
 
-/** A version manager may have put Node into the home folder of root. */
-const canUserStart = (node: string): boolean => spawnSync(node, ['--version'], spawnOptions(node, userHome)).status === 0;
-
 export interface Installation {
   /** The path of node_modules. */
   readonly packages: string;
   readonly command: string;
-  /** The installed Node 26. An ordinary user may not be allowed to read the one that runs the tests. */
-  readonly runtime: string;
-  /** The system's Node if it is older, and otherwise `runtime`. */
-  readonly systemNode: string;
   readonly npmOutput: Output;
 }
 
 /** Returns what npm has installed from the archive. Tests must not change it. */
 export async function sharedInstallation(): Promise<Installation> {
   const folder = await sharedFolder('installation', async (draft) => {
-    const output = await install(draft, (await sharedArchive()).path);
+    createLockedProject(draft);
+    const output = await run(draft, 'npm', 'install', (await sharedArchive()).path);
     writeFileSync(join(draft, 'output.json'), JSON.stringify(output));
   });
   const packages = join(folder, 'node_modules');
-  const runtime = join(packages, '.bin', 'node');
   return {
     packages,
     command: join(packages, '.bin', 'quilt-swarm'),
-    runtime,
-    systemNode: olderNodePath !== undefined && canUserStart(olderNodePath) ? olderNodePath : runtime,
     npmOutput: JSON.parse(readFileSync(join(folder, 'output.json'), 'utf8')),
   };
 }

@@ -27,10 +27,10 @@ if ! podman image exists lab-debian; then
   tar -c -C "$folder/debian" --exclude '*.deb' . | podman import --quiet - lab-debian
 fi
 
-# Debian with the pinned Node, and with this machine's npm and certificate authorities.
+# Debian with this machine's npm, certificate authorities and Node, which must be an official build.
 if ! podman image exists lab-node; then
   mkdir -p "$folder/node"
-  cp -L node_modules/node-linux-*/bin/node /etc/ssl/certs/ca-certificates.crt "$folder/node"
+  cp -L "$(node --print process.execPath)" /etc/ssl/certs/ca-certificates.crt "$folder/node"
   cp -rT "$(dirname "$(realpath "$(command -v npm)")")/.." "$folder/node/npm"
   cat >"$folder/node/Dockerfile" <<'END'
 FROM localhost/lab-debian

@@ -1,8 +1,8 @@
 // Turns the files of a build into the list of its third-party components, with the dependencies between them.
 
 import { join } from 'node:path';
-import { describeRuntime, nodeIdentity } from '../../bootstrap/bundle/notices.ts';
-import { type Component, readPackage, readText, standardText } from './component.ts';
+import { nodeIdentity } from '../../bootstrap/bundle/notices.ts';
+import { type Component, readPackage, readText } from './component.ts';
 import { EMBEDDED } from './embedded.ts';
 import type { ModuleGraph } from './module-graph.ts';
 
@@ -14,19 +14,21 @@ export interface Inventory {
   readonly dependencies: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** Node's license file also covers V8, OpenSSL and the other libraries in its executable. */
-function nodeComponent(runtimePath: string): Component {
-  const { version = process.versions.node, licensePath } = describeRuntime(runtimePath);
+/**
+ * Node's license file also covers V8, OpenSSL and the other libraries in its executable. The repository has a copy, because many
+ * installations of Node lack it.
+ */
+function nodeComponent(): Component {
   return {
-    ...nodeIdentity(version),
+    ...nodeIdentity(process.versions.node),
     license: 'MIT',
     sourceUrl: 'https://github.com/nodejs/node',
     copyright: 'Copyright Node.js contributors',
-    texts: [licensePath === undefined ? standardText('MIT') : readText(licensePath)],
+    texts: [readText(import.meta.dirname, 'licenses/node.txt')],
   };
 }
 
-export function inventoryOf(rootPath: string, graph: ModuleGraph, runtimePath: string): Inventory {
+export function inventoryOf(rootPath: string, graph: ModuleGraph): Inventory {
   const program = readPackage(rootPath);
   const packageInFolder = new Map<string, Component>();
   const components = new Map<string, Component>();
@@ -51,6 +53,6 @@ export function inventoryOf(rootPath: string, graph: ModuleGraph, runtimePath: s
   for (const [folder, parent] of packageInFolder) {
     for (const child of EMBEDDED[parent.name]?.(folder) ?? []) add(parent, child);
   }
-  add(program, nodeComponent(runtimePath));
+  add(program, nodeComponent());
   return { program, components: [...components.values()].sort((a, b) => (a.purl < b.purl ? -1 : 1)), dependencies };
 }

@@ -1,4 +1,4 @@
-// Runs `quilt-swarm target` directly from the sources, without the launcher and its runtime selection.
+// Runs `quilt-swarm target` directly from the sources, without the entry script and the other commands.
 
 import { whenFlushed } from '../../node/adapters/terminal.ts';
 import { run } from '../../node/cli/commands/target.ts';

@@ -159,7 +159,7 @@ function testProgram({ name, cost, debianPackage = name, versionFlag = '--versio
 }
 
 export const doctorChecks: readonly DoctorCheck[] = [
-  { name: 'runtime', isRequired: true, cost: 'nothing runs', remedy: 'npm ci installs the pinned Node', probe: probeRuntime },
+  { name: 'runtime', isRequired: true, cost: 'nothing runs', remedy: `install Node ${TESTED_NODE_MAJOR}`, probe: probeRuntime },
   {
     name: 'store',
     isRequired: true,

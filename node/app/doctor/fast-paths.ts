@@ -88,7 +88,7 @@ export const fastPathChecks = FAST_PATH_NAMES.map((name) => {
     cost: fallback,
     remedy: isFastPathDisabled(name)
       ? `unset ${DISABLE_VARIABLE}`
-      : 'use the pinned Node on 64-bit Linux with glibc, and install quilt-swarm with its optional dependencies',
+      : 'use an official build of Node 26 on 64-bit Linux with glibc, and install quilt-swarm with its optional dependencies',
     probe() {
       const failure = path.failure();
       return { isOk: failure === null, detail: failure === null ? `fast path: ${fast}` : `fallback: ${failure}` };

@@ -9,7 +9,9 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MOUNTPOINT, ROOM } from '../../../tools/lab/janus/configuration.ts';
 import { type Janus, startJanus } from '../../../tools/lab/janus/janus.ts';
+import { hasWhepServer, WHEP_SERVER_MANIFEST } from '../../../tools/lab/janus/whep-server.ts';
 import { needsVethPair } from '../../support/faults/network-namespace.ts';
+import { needsInstalled } from '../../support/prerequisites.ts';
 import { behaviorFromManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
 interface HandleInfo {
@@ -18,6 +20,7 @@ interface HandleInfo {
 }
 
 const need = needsVethPair('janus');
+const whepServer = needsInstalled('janus-whep-server', hasWhepServer());
 const LOW_BITRATE = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
 describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
@@ -178,11 +181,11 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await participants.leaveCleanly();
   });
 
-  it('janus-whep-server lets viewers watch a publisher', async () => {
+  it.skipIf(whepServer.isMissing)(whepServer.title('janus-whep-server lets viewers watch a publisher'), async () => {
     const camera = await startParticipants({ ...janusBehavior('videoroom', ROOM), publish: LOW_BITRATE }, 1, 'camera');
     await camera.waitUntil('the publisher is sending', () => camera.sum('packets_sent') > 20);
-    const require = createRequire(createRequire(import.meta.url).resolve('janus-whep-server'));
-    // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not installed.
+    const require = createRequire(WHEP_SERVER_MANIFEST);
+    // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not compiled.
     const hooks = registerHooks({
       resolve: (name, context, next) =>
         name === 'unix-dgram' ? { url: 'data:text/javascript,export let createSocket', shortCircuit: true } : next(name, context),

@@ -11,7 +11,7 @@ import { type Cluster, documentedRules, LAUNCHER, type Namespace, startCluster }
 import type { Mount } from '../../../tools/lab/kubernetes/pod-spec.ts';
 import { rootPath } from '../../../tools/lab/swarm-harness.ts';
 import { needsCluster } from '../../support/clouds/kubernetes-lab.ts';
-import { instanceCompileCache, thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
+import { instanceCompileCache, thinRuntimeEnvironment, thinRuntimeFolder } from '../../support/clouds/thin-runtime.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
@@ -123,14 +123,14 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
 
   it('passes from inside a pod, with its service account', async () => {
     const namespace = await cluster.addNamespace('inside');
-    const folders = [rootPath, thinRuntime.NODE_PATH, harness.dist, harness.folder];
+    const folders = [rootPath, thinRuntimeFolder(), harness.dist, harness.folder];
     const program = [process.execPath, join(harness.dist, 'quilt-swarm.mjs')];
     const container = {
       name: 'launcher',
       image: 'quilt-swarm',
       command: [...program, 'launch', harness.scenario('inside', { holdS: 3, url }), '--on', 'k8s:inside:c1m1=1', '--yes', '--json'],
       workingDir: '/work',
-      env: [{ name: 'NODE_PATH', value: thinRuntime.NODE_PATH }],
+      env: [{ name: 'NODE_OPTIONS', value: thinRuntime.NODE_OPTIONS }],
       volumeMounts: folders.map((mountPath, index) => ({ name: `folder-${index}`, mountPath })),
     };
     const volumes = folders.map((path, index) => ({ name: `folder-${index}`, hostPath: { path } }));
@@ -154,7 +154,7 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
 
   it('gives its report to reap, which then removes it, after the launcher was killed', async () => {
     // These pods receive the real runtime.
-    delete harness.environment.NODE_PATH;
+    delete harness.environment.NODE_OPTIONS;
     const namespace = await abandonLaunch('reaped');
     const runId = (await namespace.list('jobs'))[0]?.metadata.labels['quilt-run'] ?? '';
     const reaper = start(namespace, 'reap', runId);

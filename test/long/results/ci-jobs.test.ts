@@ -52,7 +52,8 @@ function githubJob(): Job {
   const { on, jobs } = definitionOf('GitHub Actions') as GitHubWorkflow;
   const { steps } = jobs.load;
   expect(on).toBe('push');
-  for (const { uses } of steps.filter(({ run }) => run === undefined)) expect(uses).toMatch(/^actions\/(checkout|upload-artifact)@v\d+$/);
+  for (const { uses } of steps.filter(({ run }) => run === undefined))
+    expect(uses).toMatch(/^actions\/(checkout|setup-node|upload-artifact)@v\d+$/);
   const upload = steps.at(-1);
   expect(upload?.if).toBe('always()');
   const scripts = steps.flatMap(({ run }) => run?.replace('${{ vars.QUILT_SWARM }}', ARCHIVE) ?? []);

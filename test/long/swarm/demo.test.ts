@@ -20,10 +20,9 @@ const WAIT_MS_MAX = 60_000;
 
 function startDemo(flags: readonly string[] = [], installation?: Installation) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
-  const node = installation?.systemNode ?? process.execPath;
   const entry = installation?.command ?? entryPaths().node;
-  const options = installation === undefined ? { cwd: folder, env: process.env } : spawnOptions(node, giveToUser(folder));
-  const child = spawn(node, [entry, 'demo', ...flags], { ...options, env: { ...options.env, TMPDIR: folder }, detached: true });
+  const options = installation === undefined ? { cwd: folder, env: process.env } : spawnOptions(giveToUser(folder));
+  const child = spawn('node', [entry, 'demo', ...flags], { ...options, env: { ...options.env, TMPDIR: folder }, detached: true });
   const demo = { folder, pid: child.pid!, stdout: '', stderr: '', ended: once(child, 'close') };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (chunk) => (demo[name] += chunk));
   onTestFinished(async () => {

@@ -2,7 +2,7 @@
 // is built once, and cached in ~/.cache/quilt-swarm/builds.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
@@ -22,18 +22,20 @@ export interface Installation {
 
 const execute = (cwd: string, program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd, encoding: 'utf8', stdio: 'pipe' }).trim();
-const pinnedRuntimeOf = (checkout: string): string => join(checkout, 'node_modules/.bin/node');
 const lockFileOf = (checkout: string): string => readFileSync(join(checkout, 'package-lock.json'), 'utf8');
-const installationAt = (folder: string, name: string): Installation => ({
-  name,
-  runtime: join(folder, RUNTIME),
-  entry: join(folder, ENTRY),
-});
 
-/** The runtime is copied too, because pages shared with the benchmark would be missing from a run's proportional set. */
+/**
+ * Each gets a copy of this Node, because pages shared with the benchmark would be missing from a run's proportional set. Benchmarks
+ * therefore need an official build, which is one file.
+ */
+function installationAt(folder: string, name: string): Installation {
+  const runtime = join(folder, RUNTIME);
+  cpSync(process.execPath, runtime);
+  return { name, runtime, entry: join(folder, ENTRY) };
+}
+
 function copyPackageFiles(checkout: string, folder: string): void {
   for (const path of ['package.json', ENTRY, 'scenarios']) cpSync(join(checkout, path), join(folder, path), { recursive: true });
-  cpSync(realpathSync(pinnedRuntimeOf(checkout)), join(folder, RUNTIME));
 }
 
 function buildCommit(hash: string, destination: string): void {
@@ -43,9 +45,9 @@ function buildCommit(hash: string, destination: string): void {
     execute(checkout, 'tar', '-xf', 'source.tar');
     // The build lists its packages by their real paths, so a symbolic link cannot replace this copy.
     if (lockFileOf(checkout) === lockFileOf(rootPath)) execute(checkout, 'cp', '-aH', join(rootPath, 'node_modules'), '.');
-    else execute(checkout, 'npm', 'ci');
+    else execute(checkout, 'npm', 'ci', '--ignore-scripts');
     const staged = join(checkout, 'staged');
-    execute(checkout, pinnedRuntimeOf(checkout), 'tools/build.ts', '--out', join(staged, 'dist'));
+    execute(checkout, process.execPath, 'tools/build.ts', '--out', join(staged, 'dist'));
     copyPackageFiles(checkout, staged);
     renameSync(staged, destination);
   } finally {

@@ -1,4 +1,4 @@
-// demo: repeats `quilt-swarm demo` from a fresh build on the pinned Node, without root and in an empty home folder. On up to three
+// demo: repeats `quilt-swarm demo` from a fresh build, without root and in an empty home folder. On up to three
 // cores, the demo has about 40 users, of which 6 make SIP calls and 2 watch over WebRTC. Its protocols start one after another
 // during a ramp of 7 s, so the early HTTP latency shows whether their startup disturbs a measurement.
 

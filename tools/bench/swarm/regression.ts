@@ -1,5 +1,5 @@
 // regression: alternates the current build with that of an earlier commit, through their command lines and against the
-// same servers. Each starts directly on its pinned Node. CPU time and peak memory (PSS) cover every process from start to
+// same servers. Both run on the same version of Node. CPU time and peak memory (PSS) cover every process from start to
 // exit; steady CPU time covers only the full load, after a warm-up of 2 s, or 5 s in a tight loop.
 //
 // Against nginx over TLS, the rows run 1 user for 1 s, 50 users for 10 s, and 1,000 users who log in and check compressed

@@ -2,9 +2,7 @@
 // against the same nginx. The results are medians over the rounds, with their ranges. CPU time and peak memory (PSS) cover every
 // process from start to exit. All reported latencies include connection setup.
 //
-// quilt-swarm starts through the package's entry script, directly on the pinned Node, as with `npm run`. An older Node on the
-// host would stay as a wrapper process, whose time and memory are not measured here. The first round fills the compile cache, and
-// the others use it.
+// quilt-swarm starts through the package's entry script. The first round fills the compile cache, and the others use it.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/base/programs/find-executable.ts';
