@@ -3,13 +3,12 @@
 // resolves.
 
 import { type Command, CommanderError, Help, InvalidArgumentError, type Option } from 'commander';
-import { isColorDisabled } from '../adapters/environment.ts';
+import { environmentVariable, isColorDisabled } from '../adapters/environment.ts';
 import { errLines, isTty } from '../adapters/terminal.ts';
 import { EXIT, type ExitName, exitForProblems, type Problem } from '../base/errors.ts';
 import { type ListenAddress, parseListenAddress } from '../base/host-port.ts';
 import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
 import { renderProblems } from '../base/yaml/problems.ts';
-import { addOlderFlags } from './options/flag-aliases.ts';
 import { groupFlags, shortenHelp } from './options/help-groups.ts';
 
 /** Sets the code with which the process exits once its command is done. No later failure hides that a host may be broken. */
@@ -37,7 +36,7 @@ export const usageErrorWriter = (argv: readonly string[]) => (text: string) => {
   errLines(redactKeys(lines.map(sanitizeLine).join('\n')));
 };
 
-/** Flag names of other load testing tools, and their equivalents here. */
+/** Flags that users know from other load testing tools or from earlier releases, and their equivalents here. */
 export const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '--vus': '--users',
   '--virtual-users': '--users',
@@ -62,6 +61,16 @@ export const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '-D': '--data-binary',
   '--keepalive': '--reuse-connections',
   '--keep-alive': '--reuse-connections',
+  '--forget': '--revoke-all',
+  '--mark': '--annotate',
+  '--max-wall': '--max-run-time',
+  '--of': '--run',
+  '--rights': '--permissions',
+  '--spare': '--non-voter',
+  '--spot-share': '--spot-percent',
+  '--valid': '--ticket-ttl',
+  '--watch-notice': '--watch-interruption',
+  '--webcast-news-ms': '--webcast-update-ms',
 };
 
 /** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
@@ -87,12 +96,18 @@ function withoutPossibleSecrets(errorText: string): string {
     .replace(excessArguments, '. Put quotes around a value that contains spaces.');
 }
 
+/** An unknown variable normally goes unnoticed, but whoever sets this one relies on it to end a run. */
+function refuseUnreadTimeLimit(command: Command): void {
+  if (environmentVariable('QUILT_MAX_WALL') !== undefined && command.options.some(({ envVar }) => envVar === 'QUILT_MAX_RUN_TIME'))
+    command.error("error: unknown environment variable 'QUILT_MAX_WALL'\n(Did you mean QUILT_MAX_RUN_TIME?)");
+}
+
 /** The only argument that `quilt-swarm help COMMAND` passes to the command. */
 export const FULL_HELP = '--help=all';
 
 /** Parses and runs one command. Commander prints usage errors, with a suggestion for a mistyped flag. */
 export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
-  addOlderFlags(command);
+  command.hook('preAction', refuseUnreadTimeLimit);
   command.exitOverride().showHelpAfterError(`(see quilt-swarm ${command.name()} --help)`);
   const write = usageErrorWriter(argv);
   command.configureOutput({
@@ -124,6 +139,9 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
 
 /** Lists the options under their own heading in --help. */
 export const underHeading = (heading: string, options: readonly Option[]): Option[] => options.map((option) => option.helpGroup(heading));
+
+/** Stores the value of an option under a name other than its own. */
+export const storedAs = (name: string, option: Option): Option => Object.assign(option, { attributeName: () => name });
 
 /** Returns a Commander argument parser for an integer in a range. */
 export function wholeNumber(min: number, max: number): (text: string) => number {

@@ -358,7 +358,6 @@ export const callFields = {
       'Values to extract from the response, by name. Each is a JSON path such as `$.token`, or a map. `${captured.NAME}` is ' +
         'available until the iteration ends, or for the whole session if it was captured in `before`.',
     ),
-  save: capturesSchema.optional().describe('Alias of `captures`.'),
 };
 
 /** Keys that control a request as a step of an endpoint session. */
@@ -369,7 +368,7 @@ export const stepFields = {
 
 export const BODY_KEYS = ['json', 'text', 'form', 'multipart', 'file'] as const;
 
-type CallBodyFields = { readonly [key in (typeof BODY_KEYS)[number] | 'save' | 'template']?: unknown } & { readonly captures: object };
+type CallBodyFields = { readonly [key in (typeof BODY_KEYS)[number] | 'template']?: unknown };
 
 /** The `superRefine` callback for every schema that is built from `callFields`. */
 export function validateCall(call: CallBodyFields, context: z.RefinementCtx): void {
@@ -379,10 +378,6 @@ export function validateCall(call: CallBodyFields, context: z.RefinementCtx): vo
     context.addIssue({ code: 'custom', ...UNREAD_TEMPLATE });
   if (bodyCount > (isTemplate ? 2 : 1))
     context.addIssue({ code: 'custom', message: `a request can have only one of: ${BODY_KEYS.join(', ')}` });
-  if (call.save !== undefined && Object.keys(call.captures).length > 0) {
-    const params = { hint: 'put all names under captures' };
-    context.addIssue({ code: 'custom', path: ['save'], message: 'is an alias of captures, and both are set', params });
-  }
 }
 
 /** An HTTP call before or after an endpoint's main connection, with default statuses and timeout that suit an API. */
@@ -396,9 +391,6 @@ export const hookCallSchema = z
     expect: statusesSchema.default([[200, 299]]).describe('Statuses that count as success.'),
   })
   .superRefine(validateCall);
-
-/** Marks a journey that an earlier release imported. It is a symbol because the other keys are part of the plan hash. */
-export const EXPECTS_RECORDED_REDIRECTS = Symbol('expects recorded redirects');
 
 /** A limit for readability. The generator could handle more. */
 export const REQUESTS_MAX = 200;

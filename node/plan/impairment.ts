@@ -94,7 +94,7 @@ const linkSchema = conditionsSchema.extend({
   down: conditionsSchema.optional().describe('Conditions that apply only to what the endpoint receives.'),
 });
 
-/** Round numbers, not measurements. They are part of the hashed plan of any scenario that uses them, so they must not change. */
+/** Round numbers, not measurements. Changing one changes the load of every scenario that uses it, and so its results. */
 export const IMPAIRMENT_PRESETS = {
   wifi: { loss: '0.2%', delay: '5ms', jitter: '3ms' },
   'bad-wifi': { loss: '2%', bursts: { every: '5s', length: '150ms' }, delay: '40ms', jitter: '30ms' },
@@ -106,10 +106,7 @@ export const IMPAIRMENT_PRESETS = {
 
 export const presetSchema = z.enum(Object.keys(IMPAIRMENT_PRESETS) as (keyof typeof IMPAIRMENT_PRESETS)[]);
 
-/**
- * The keys shared by a group's impairment and the fault. Each adds its own keys and then applies `checkImpairment`.
- * Users write `share` as `percentage` (base/yaml/key-aliases.ts).
- */
+/** The keys shared by a group's impairment and the fault. Each adds its own keys and then applies `checkImpairment`. */
 export const impairmentSchema = linkSchema.extend({
   preset: presetSchema.optional().meta({ description: 'Predefined conditions. Other keys override its values.' }),
   percentage: percentageSchema

@@ -74,7 +74,7 @@ export const streamSchema = z.strictObject({
 
 /** Refuses checks and captures on the body of a streamed response, which is not kept. */
 export function validateStream(
-  { stream, checks = [], captures, save }: Pick<HttpCallOptions, 'checks' | 'captures' | 'save'> & { readonly stream?: unknown },
+  { stream, checks = [], captures }: Pick<HttpCallOptions, 'checks' | 'captures'> & { readonly stream?: unknown },
   context: z.RefinementCtx,
 ): void {
   if (stream === undefined) return;
@@ -88,8 +88,8 @@ export function validateStream(
   for (const [index, check] of checks.entries())
     if ((check.json ?? check.bodyContains ?? check.bodyNotContains ?? check.bodyMatches) !== undefined)
       refuse('checks', 'move it to stream.checks', index);
-  for (const [name, capture] of Object.entries(save ?? captures))
-    if (typeof capture === 'string' || capture.header === undefined) refuse(save ? 'save' : 'captures', 'move it to stream.captures', name);
+  for (const [name, capture] of Object.entries(captures))
+    if (typeof capture === 'string' || capture.header === undefined) refuse('captures', 'move it to stream.captures', name);
 }
 
 export type MessageCondition = z.output<typeof messageConditionSchema>;

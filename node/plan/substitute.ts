@@ -51,6 +51,7 @@ export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>
 export function nameHint(name: string, known: readonly string[]): string {
   if (name.startsWith('env.') || name === 'env')
     return 'the environment is not available to scenarios: declare a variable, and pass it with -e NAME=VALUE or, from the environment, with -e NAME';
+  if (name === 'endpoint.life' && known.includes('endpoint.session')) return 'did you mean ${endpoint.session}?';
   const [family] = name.split(/\W/);
   const siblings = GENERATED_NAMES.filter((candidate) => candidate.split('.')[0] === family && known.includes(candidate));
   if (siblings.length > 1) return `use one of: ${siblings.join(', ')}`;
@@ -75,7 +76,7 @@ export function valuesFor(session: PlannedSession, scenario: ValidScenario, meet
   values['group.name'] = group.name;
   values['endpoint.index'] = String(session.endpointIndex);
   values['endpoint.id'] = `${group.name}-${session.endpointIndex}`;
-  values['endpoint.life'] = String(session.sessionIndex);
+  values['endpoint.session'] = String(session.sessionIndex);
   if (session.meetingIndex >= 0) values['meeting.index'] = String(session.meetingIndex);
   if (meeting !== null) for (const [name, value] of Object.entries(meeting.values)) values[`meeting.${name}`] = value;
   if (group.data === null) return values;

@@ -192,10 +192,3 @@ const NEEDS_ESCAPE = /["\\\u0000-\u001f]/;
 function jsonEscape(value: string): string {
   return NEEDS_ESCAPE.test(value) ? JSON.stringify(value).slice(1, -1) : value;
 }
-
-/** Maps the standard name of a placeholder to its older name. */
-export const OLDER_PLACEHOLDERS: ReadonlyMap<string, string> = new Map([['endpoint.session', 'endpoint.life']]);
-
-/** Returns a template with the placeholder names that the plan uses. */
-export const withPlanPlaceholders = (text: string): string =>
-  text.replace(REFERENCE, (reference, _literal, name = '') => reference.replace(name, OLDER_PLACEHOLDERS.get(name) ?? name));

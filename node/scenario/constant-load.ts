@@ -43,7 +43,7 @@ export function writeConstantLoadScenario(text: string, scenario: ValidScenario,
   // The levels below already include the effect of `total`.
   if (level.meetings === undefined && document.hasIn(['total', 'meetings']))
     document.setIn(['meetings', 'count'], scenario.meetings?.count);
-  for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyOver', 'steadyWindow', 'stopConditions', 'stopWindow'])
+  for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyWindow', 'stopConditions', 'stopWindow'])
     document.delete(key);
   if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
   for (const group of scenario.groups)

@@ -3,7 +3,6 @@
 // a value other than plain text is expected.
 
 import * as z from 'zod';
-import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
 import type { FaultRegistry, FaultType } from '../faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
 import { mapEntries } from './request-tree.ts';
@@ -61,8 +60,8 @@ export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: Fau
 /** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
   const jsonSchema = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
-  const withOlderKeys = rewriteObjects(inlineSingleUses(jsonSchema), addOlderKeys);
-  const text = JSON.stringify(rewriteObjects(withOlderKeys, allowVariables)).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
+  const withVariables = rewriteObjects(inlineSingleUses(jsonSchema), allowVariables);
+  const text = JSON.stringify(withVariables).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
   return JSON.parse(text) as Json;
 }
 
@@ -83,29 +82,14 @@ function inlineSingleUses({ $defs = {}, ...root }: Json): Json {
   return inline({ ...root, $defs: Object.fromEntries(shared) }) as Json;
 }
 
-/** Adds the older name of each key that has one, marked as deprecated. Either name satisfies `required`. */
-function addOlderKeys(copy: Json): Json {
-  if (copy.type !== 'object' || !isJson(copy.properties)) return copy;
-  const properties = copy.properties;
-  for (const [older, standard] of STANDARD_KEYS) {
-    const field = properties[standard];
-    if (!isJson(field) || older in properties) continue;
-    properties[older] = { ...field, description: `Older name of ${standard}.`, deprecated: true };
-    if (!Array.isArray(copy.required) || !copy.required.includes(standard)) continue;
-    copy.required = copy.required.filter((key) => key !== standard);
-    copy.allOf = [...((copy.allOf as Json[] | undefined) ?? []), { oneOf: [{ required: [standard] }, { required: [older] }] }];
-  }
-  return copy;
-}
-
 const NON_STRING_TYPES: ReadonlySet<unknown> = new Set(['number', 'integer', 'boolean']);
 const VARIABLE = { type: 'string', pattern: '\\$\\{' };
 
 function allowVariables(copy: Json): Json {
   const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
   if (!NON_STRING_TYPES.has(copy.type) && !isPatterned) return copy;
-  const { description, default: initial, deprecated, ...strict } = copy;
-  return { description, default: initial, deprecated, anyOf: [strict, VARIABLE] };
+  const { description, default: initial, ...strict } = copy;
+  return { description, default: initial, anyOf: [strict, VARIABLE] };
 }
 
 function objectAt(json: Json, ...path: readonly string[]): Json {

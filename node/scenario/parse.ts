@@ -6,7 +6,6 @@
 import type { ZodType, z } from 'zod';
 import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
-import { pathAsWritten, withSchemaKeys } from '../base/yaml/key-aliases.ts';
 import { keyText } from '../base/yaml/problems.ts';
 import { hintForKey, keysAt, type ScenarioFinding, withOriginalSpelling } from '../base/yaml/schema-problems.ts';
 import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
@@ -20,7 +19,6 @@ import { selectedTableNames, selectedTables } from './data/group-tables.ts';
 import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ParsedBehavior, type ScenarioFiles } from './endpoint-kind.ts';
 import { withMeetingTotal } from './meeting-total.ts';
-import { markReleasedImports } from './released-imports.ts';
 import { groupSchema, scalarSections, scenarioSchema } from './schema.ts';
 import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
 import { checkName, checkTargets, type LoadedTables, loadTables } from './sections.ts';
@@ -94,13 +92,12 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const stateOf = (variables: ResolvedVariables): ParseState => {
     const declaredNamesAt = namesAt(root, loaded, options.endpointTypes);
     const substituted = substituteTree(root, variables, withDynamicNames(declaredNamesAt, root, options.endpointTypes));
-    const findings = [...variables.findings, ...loaded.findings, ...templates.findings];
     return {
-      tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
+      tree: mappingOf(substituted.value),
       substituted,
-      findings,
+      findings: [...variables.findings, ...loaded.findings, ...templates.findings],
       warnings: [],
-      isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
+      isFromVariable: (path) => substituted.replaced.has(pathKey(path)),
     };
   };
   const stateWith = (changes: Readonly<Record<string, string>>): ParseState => {
@@ -124,12 +121,7 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const problems = [...source.value.problems, ...locate(state.findings)];
   if (problems.length > 0 || scenario === null) return fail(...redactProblems(problems, secrets.values));
   const notes = [...source.value.notes, ...scenario.notes, ...locate(state.warnings)];
-  return ok({
-    ...scenario,
-    groups: markReleasedImports(scenario.groups, text, source.value),
-    files: [...usedFiles].sort(),
-    notes: redactProblems(notes, secrets.values),
-  });
+  return ok({ ...scenario, files: [...usedFiles].sort(), notes: redactProblems(notes, secrets.values) });
 }
 
 /** Reports unknown top-level keys. */
@@ -268,7 +260,8 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
   for (const [index, name] of names.entries()) {
     const path = ['groups', name];
     state.findings.push(...checkName(name, path));
-    const raw = mappingOf(mappingOf(rawSection)[name]);
+    const written = mappingOf(rawSection)[name];
+    const raw = mappingOf(written);
     const kind = kindOfGroup(raw.type, path, context, state.findings);
     const hasMeetings = raw.meetings === undefined ? raw.perMeeting !== undefined : raw.meetings !== 'none';
     const machine = { ...context.machine, isInVerifiedMeeting: hasMeetings && context.areMeetingsVerified };
@@ -277,9 +270,7 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
     const groupContext = { ...context, machine, groupTables, secretNames: context.secretReferences[name] };
     const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, groupContext);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
-    const { behaviour: _, ...rest } = raw;
-    const written = typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name];
-    const whole = kind?.ownTest ? withOwnLoad(mappingOf(written), kind, behavior?.options, path, state.findings) : written;
+    const whole = kind?.ownTest ? withOwnLoad(raw, kind, behavior?.options, path, state.findings) : written;
     const group = checkValue<RawGroup>(state, groupSchema, whole, path);
     const tags = { ...context.tags, ...group?.tags };
     if (kind !== null)
@@ -308,19 +299,18 @@ function behaviorOfGroup(
   path: readonly string[],
   context: GroupCheckContext,
 ): ParsedBehavior | null {
-  // Accepts the British spelling.
-  const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
-  const behavior = behaviorOf(state, kind, withArrivalRepeat(raw[key], raw, kind), [...path, key], context);
+  const behaviorPath = [...path, 'behavior'];
+  const behavior = behaviorOf(state, kind, withArrivalRepeat(raw.behavior, raw, kind), behaviorPath, context);
   const clientOnly = behavior && kind.clientOnlyKey?.(behavior.options);
   if (clientOnly) {
     const hint = 'declare this behavior under the clients of a script or a plug-in';
     const problem = { code: 'QUILT_CLIENT_ONLY', key: clientOnly, message: `${clientOnly} needs code that drives it`, hint } as const;
-    addProblems([problem], [...path, key], state.findings);
+    addProblems([problem], behaviorPath, state.findings);
   }
   const declared = Object.entries((behavior && kind.clients?.(behavior.options)) ?? {});
   if (behavior === null || declared.length === 0) return behavior;
   const clients = declared.flatMap(([name, { type, ...options }]) => {
-    const clientPath = [...path, key, 'clients', name];
+    const clientPath = [...behaviorPath, 'clients', name];
     const clientKind = kindOfGroup(type, clientPath, context, state.findings);
     const client = clientKind && behaviorOf(state, clientKind, options, clientPath, context);
     return client === null ? [] : { ...client, name };
@@ -352,7 +342,7 @@ function behaviorOf(
 function locateFindings({ substituted }: ParseState, findings: readonly ScenarioFinding[], source: YamlSource, file: string): Problem[] {
   const problems: Problem[] = [];
   for (const finding of findings) {
-    const path = pathAsWritten(source.value, finding.path);
+    const { path } = finding;
     const { part, code, message, hint } = withOriginalSpelling(finding, source.spellingOf(path));
     if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
     const problem = { code, message, ...(hint === undefined ? {} : { hint }) };

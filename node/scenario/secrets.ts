@@ -37,8 +37,6 @@ const STRONG_NAME = /pass|pw|pin|secret|credential|token|bearer|authorization/i;
 /** A file of the scenario, or a JSON path. */
 const NOT_A_VALUE = /^(?:\.{1,2}\/|\$[.[])/;
 
-const isCaptureKey = (key: string): boolean => key === 'captures' || key === 'save';
-
 /** Returns the name that tells what an entry holds, which is not always its key. */
 function nameOfEntry(parent: Mapping, key: string, parentName: string): string {
   if (key === 'digits') return parentName;
@@ -55,7 +53,7 @@ function credentialTexts(value: unknown, isIgnored: NameFilter, name = ''): stri
     return value.flatMap((item, index) => credentialTexts(item, isIgnored, /^--?[\w-]+$/.exec(String(value[index - 1]))?.[0] ?? name));
   if (isMapping(value))
     return Object.entries(value).flatMap(([key, item]) =>
-      isCaptureKey(key) ? [] : credentialTexts(item, isIgnored, nameOfEntry(value, key, name)),
+      key === 'captures' ? [] : credentialTexts(item, isIgnored, nameOfEntry(value, key, name)),
     );
   if ((typeof value !== 'string' && typeof value !== 'number') || NOT_A_VALUE.test(String(value))) return [];
   const isLikely = (text: string): boolean => text.length >= WEAK_LITERAL_LENGTH_MIN || text.includes('${');
@@ -97,7 +95,7 @@ interface Declared {
 export function capturesIn(value: unknown): Declared[] {
   if (Array.isArray(value)) return value.flatMap(capturesIn);
   return Object.entries(mappingOf(value)).flatMap(([key, item]) => {
-    if (!isCaptureKey(key)) return capturesIn(item);
+    if (key !== 'captures') return capturesIn(item);
     return Object.entries(mappingOf(item)).map(([name, capture]) => {
       const { json, header, value: part } = mappingOf(capture);
       const source = typeof capture === 'string' ? capture : String(part ?? json ?? header ?? '');

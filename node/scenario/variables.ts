@@ -7,7 +7,6 @@ import { AMBIGUOUS_THOUSANDS, BOOLEAN_WORDS, parseLenientNumber } from '../base/
 import { findingsOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
 import { compileGenerated, ITERATION_NAMES } from '../plan/generated-values.ts';
 import { malformedReference, nameHint, namesIn, type Scalar, SOLE_REFERENCE, substituteKnown } from '../plan/substitute.ts';
-import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from '../plan/template.ts';
 import { urlEscape } from '../plan/template-filters.ts';
 import { isName, NOT_A_NAME, variableSchema } from './schema.ts';
 import { dependenciesOf, isNumericValue } from './validate/named-values.ts';
@@ -159,7 +158,7 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
       const substituted = typeof asJson === 'number' ? asJson : substituteKnown(value, resolved.known, escapeAt);
       if (substituted !== value) replaced.add(pathKey(path));
       if (namesIn(value).some((name) => resolved.placeholders.has(name))) poisoned.add(pathKey(path));
-      return typeof substituted === 'string' ? withPlanPlaceholders(substituted) : substituted;
+      return substituted;
     }
     if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index], isJson));
     if (!isMapping(value)) return value;
@@ -177,7 +176,6 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
 function isInScope(name: string, scope: readonly NameSet[]): boolean {
   const has = (word: string): boolean => scope.some((names) => names.has(word));
   if (has(compileGenerated(name) === undefined ? name : name.replace(/[^\w.].*/s, ''))) return true;
-  if (OLDER_PLACEHOLDERS.entries().some(([current, older]) => older === name && has(current))) return true;
   return !/[\s(+]/.test(name) && name.matchAll(/\./g).some(({ index }) => has(name.slice(0, index + 1)));
 }
 

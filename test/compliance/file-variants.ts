@@ -137,7 +137,6 @@ const words: Variants<string> = {
   'no-break spaces after colons': respelled(/: (?=\w)/g, ':\u00a0'),
   'no-break spaces in the indentation': respelled(/^ {2}/gm, '\u00a0\u00a0'),
   'Markdown code fences': respelled(/^[\s\S]*$/, '```yaml\n$&```\n'),
-  behaviour: respelled(/behavior/g, 'behaviour'),
 };
 
 /** Returns one second of a tone, with the same amplitude in every format. */

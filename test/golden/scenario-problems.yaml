@@ -11,7 +11,7 @@ data:
   missing: { file: nowhere.csv }
 meetings:
   count: 0
-  provision: { url: '${targets.api}/m', json: { title: '${meeting.title}' }, save: { id: 'id[' } }
+  provision: { url: '${targets.api}/m', json: { title: '${meeting.title}' }, captures: { id: 'id[' } }
 groups:
   callers:
     type: htp

@@ -1,7 +1,6 @@
 // Renders the command reference from the commander definitions, which also produce `--help`.
 
 import { type Command, Help, type Option } from 'commander';
-import { OLDER_FLAGS } from '../../node/app/options/flag-aliases.ts';
 import { commandTable } from '../../node/cli/command-table.ts';
 import { command as completionCommand } from '../../node/cli/commands/completion.ts';
 import { anchorOf, capitalize, code, codeList, escapeText, fenced, type Page, sentence, table } from './markdown.ts';
@@ -94,16 +93,12 @@ export async function cliPage(): Promise<Page> {
     const name = command.name();
     return [`[${code(name)}](#${name})`, capitalize(commandTable[name]?.about ?? command.description())];
   });
-  const olderRows = [...OLDER_FLAGS].map((names) => names.map(code));
   const blocks = [
     `\`help COMMAND\` prints the same information. Flags override \`QUILT_*\` environment variables, which override the scenario
     and the defaults. A URL in place of a command is short for \`run URL\`. All commands use the same [exit codes](exit-codes.md).`,
     table(['Command', 'Purpose'], overview),
     ...commands.flatMap((command) => commandBlocks(command, sharedFlags)),
     ...sharedFlagBlocks(sharedFlags),
-    '## Older names',
-    'The older names keep working. Giving a flag under both names is an error.',
-    table(['Name', 'Older name'], olderRows),
   ];
   return { path: 'cli.md', title: 'Commands', summary: 'Every command, with its arguments and flags.', blocks };
 }

@@ -1,6 +1,5 @@
 // Renders the keys of a scenario, except those that endpoint types and fault types define.
 
-import { STANDARD_KEYS } from '../../node/base/yaml/key-aliases.ts';
 import { LEVELS_MAX } from '../../node/base/yaml/nesting.ts';
 import { SCENARIO_BYTES_MAX } from '../../node/base/yaml/source-map.ts';
 import { IMPAIRMENT_PRESETS } from '../../node/plan/impairment.ts';
@@ -25,7 +24,6 @@ export function scenarioPage(tables: KeyTables): Page {
   const path = 'scenario.md';
   const typeRows = [...VALUE_TYPES].map(([{ description = '' }, name]) => [name, escapeText(description)]);
   const presetRows = Object.entries(IMPAIRMENT_PRESETS).map(([name, conditions]) => [code(name), code(inlineYaml(conditions))]);
-  const olderRows = [...STANDARD_KEYS, ['${endpoint.life}', '${endpoint.session}']].map((names) => names.toReversed().map(code));
   const blocks = [
     `The [guide](../write/scenarios.md) shows how to write a scenario. The keys under \`behavior\` are on the page of each
     [endpoint type](README.md#endpoint-types), and each fault also has the key of its [fault type](faults.md). A key with a link has keys
@@ -42,10 +40,6 @@ export function scenarioPage(tables: KeyTables): Page {
     table(['Preset', 'Conditions'], presetRows),
     '## Value types',
     table(['Type', 'Format'], [...typeRows, ...BASIC_TYPES]),
-    '## Older names',
-    `The older names keep working, here and in scout.yaml, and produce the same plan hash. Giving a key under both names is an error. JSON
-    output and stored files use the older names.`,
-    table(['Name', 'Older name'], olderRows),
   ];
   return { path, title: 'Scenario keys', summary: 'Groups, load, data, thresholds and the other sections, with their limits.', blocks };
 }

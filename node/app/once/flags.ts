@@ -2,7 +2,6 @@
 
 import { type Command, Option } from 'commander';
 import type { Problem } from '../../base/errors.ts';
-import { isOlderFlag } from '../options/flag-aliases.ts';
 import { K6_HEADING } from '../options/k6-flags.ts';
 import { REQUEST_HEADING } from '../options/request-flags.ts';
 
@@ -43,9 +42,7 @@ export function onceFlagProblems(command: Command): Problem[] {
   const problem = (message: string, hint: string): Problem => ({ code: 'QUILT_ONCE_FLAG', message, hint });
   const dependentFlags = [...(verbose ? ['--verbose'] : []), ...(showSecrets ? ['--show-secrets'] : [])];
   if (once !== true) return dependentFlags.map((flag) => problem(`${flag} requires --once`, 'add --once, or remove the flag'));
-  const passedOptions = command.options.filter(
-    (option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli',
-  );
+  const passedOptions = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
   const unsupported = passedOptions.filter(({ long = '', helpGroupHeading }) =>
     helpGroupHeading === K6_HEADING
       ? K6_LOAD_AND_REPORT_FLAG.test(long)

@@ -48,7 +48,8 @@ function isBorrowed(word: string, curlArguments: readonly CurlArgument[], isOwn:
 
 /** An option that curl's reader does not know may be a mistyped flag of ours. */
 function withSuggestion(problem: Problem, word: string, { options }: Command): Problem {
-  const closest = word.startsWith('--') ? nearest(word.replace(/=.*/s, ''), LOAD_FLAGS) : null;
+  const flag = word.replace(/=.*/s, '');
+  const closest = word.startsWith('--') ? (OTHER_TOOL_FLAGS[flag] ?? nearest(flag, LOAD_FLAGS)) : null;
   if (closest === null) return problem;
   if (options.some(({ long }) => long === closest)) return { ...problem, hint: `did you mean ${closest}?` };
   return closest === word ? { ...problem, message: `${word} does not apply to this command`, hint: 'give it to quilt-swarm run' } : problem;

@@ -8,8 +8,7 @@ import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { RUNS_FOLDER } from '../control/control-client.ts';
-import { nameValue, wholeNumber } from '../finish.ts';
-import { storedAs } from './flag-aliases.ts';
+import { nameValue, storedAs, wholeNumber } from '../finish.ts';
 
 export const NODES_MAX = 200;
 const MEETINGS_MAX = 1_000_000;

@@ -11,8 +11,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { looseName } from '../../base/secrets.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { mappingOf } from '../../scenario/validate/schema.ts';
-import { nameValue, repeated } from '../finish.ts';
-import { storedAs } from './flag-aliases.ts';
+import { nameValue, repeated, storedAs } from '../finish.ts';
 
 type StringRecord = Readonly<Record<string, string>>;
 

@@ -7,7 +7,7 @@ import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { slugify } from '../../base/slug.ts';
 import { nearest } from '../../base/suggest.ts';
-import { standardKey } from '../../base/yaml/key-aliases.ts';
+import { otherToolKeyHint } from '../../base/yaml/schema-problems.ts';
 import { descriptionOf } from '../../endpoints/script/description.ts';
 import { optionsSchema } from '../../endpoints/script/options.ts';
 import { escapeReferences } from '../../plan/template.ts';
@@ -31,12 +31,12 @@ const ITERATIONS_LENGTH = '10m';
 const ARRIVAL_STAY = '30s';
 
 function unknownKeyProblem(file: string, key: string): Problem {
-  const closest = nearest(key, [...LEVEL_BY_KEY.keys()]);
+  const known = [...LEVEL_BY_KEY.keys()];
+  const closest = nearest(key, known);
+  const typoHint = closest === null ? 'options holds the keys of a scenario, of one group and of its behavior' : `did you mean ${closest}?`;
   const hint = K6_LOAD_KEYS.includes(key)
     ? "write load: { endpoints: 10, shape: [{ ramp: '100%', over: '10s' }, { hold: '1m' }] }, or pass --users and --for"
-    : closest === null
-      ? 'options holds the keys of a scenario, of one group and of its behavior'
-      : `did you mean ${closest}?`;
+    : (otherToolKeyHint(key, known) ?? typoHint);
   return { code: 'QUILT_SCRIPT_OPTIONS', file, key: `options.${key}`, message: 'is not known', hint };
 }
 
@@ -63,7 +63,7 @@ export function scriptScenario(run: ScriptRun, derived: DerivedFiles, total: Loa
   const compiled = derived.compile(file, 'script');
   if (!compiled.ok) return compiled;
   const options = descriptionOf(compiled.value).options ?? {};
-  const unknownKeys = Object.keys(options).filter((key) => !LEVEL_BY_KEY.has(standardKey(key)));
+  const unknownKeys = Object.keys(options).filter((key) => !LEVEL_BY_KEY.has(key));
   const hasAddresses = (options.targets ?? options.baseUrl ?? options.clients) !== undefined;
   const problems = unknownKeys.map((key) => unknownKeyProblem(path, key));
   if (run.targets.length > 0 || !hasAddresses) problems.push(...targetProblems(run));
@@ -74,7 +74,7 @@ export function scriptScenario(run: ScriptRun, derived: DerivedFiles, total: Loa
   if (problems.length > 0) return fail(...problems);
 
   const keysOf = (level: keyof typeof LEVELS): Mapping =>
-    Object.fromEntries(Object.entries(options).filter(([key]) => LEVEL_BY_KEY.get(standardKey(key)) === level));
+    Object.fromEntries(Object.entries(options).filter(([key]) => LEVEL_BY_KEY.get(key) === level));
   const load = loadOf(options, total);
   const isArrival = mappingOf(load).rate !== undefined && options.stay === undefined;
   const group = {

@@ -3,7 +3,6 @@
 
 import type { ZodType, z } from 'zod';
 import { nearest, suggestion } from '../suggest.ts';
-import { otherNameOf } from './key-aliases.ts';
 import { declaredKeysOf, formsAt, formsOf } from './schema-forms.ts';
 
 /** A problem that has no position in the file yet. `part` indicates whether the key or the value is wrong. */
@@ -47,7 +46,7 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
     return issue.keys.map((key) => {
       // Another member of a union may accept the key, but suggesting it would not help.
       const known = declared.filter((each) => each !== key);
-      const intendedKey = otherToolKeyHint(key, known) === null ? nearestKey(key, known) : null;
+      const intendedKey = otherToolKeyHint(key, known) === null ? nearest(key, known) : null;
       const hint = hintForKey(key, known);
       return { path: [...path, key], part: 'key', code: 'QUILT_SCENARIO_UNKNOWN_KEY', message: 'is an unknown key', hint, intendedKey };
     });
@@ -91,7 +90,7 @@ function nameHint(key: string): string | undefined {
   return name === '' || name === key ? undefined : `use ${name}`;
 }
 
-/** Hints for the key names that other tools use. */
+/** Hints for the keys that users know from other tools or from earlier releases. A hint applies where its `known` key is valid. */
 const OTHER_TOOL_KEY_HINTS: Readonly<Record<string, readonly [known: string, here: string]>> = {
   body: ['json', 'json, text or form'],
   data: ['json', 'json, text or form'],
@@ -109,6 +108,20 @@ const OTHER_TOOL_KEY_HINTS: Readonly<Record<string, readonly [known: string, her
   gatekeeper: ['fastConnect', 'register: { gatekeeper: HOST }'],
   alias: ['register', 'from'],
   password: ['register', 'auth: { password: ... }'],
+  atOnce: ['maxConcurrent', 'maxConcurrent'],
+  behindMax: ['maxLag', 'maxLag'],
+  firstPacketWithin: ['firstPacketTimeout', 'firstPacketTimeout'],
+  goodbye: ['onClose', 'onClose'],
+  hello: ['onOpen', 'onOpen'],
+  jsonAfter: ['jsonPrefix', 'jsonPrefix'],
+  lines: ['networks', 'networks'],
+  longest: ['maxDuration', 'maxDuration'],
+  retryPause: ['retryDelay', 'retryDelay'],
+  save: ['captures', 'captures'],
+  share: ['percentage', 'percentage'],
+  silenceMax: ['idleTimeout', 'idleTimeout'],
+  steadyOver: ['steadyWindow', 'steadyWindow'],
+  toAll: ['broadcast', 'broadcast'],
 };
 
 /** Keys that belong under `load` but are often written next to it. */
@@ -120,18 +133,9 @@ const LOAD_KEY_EXAMPLES: Readonly<Record<string, string>> = {
   rate: 'rate: 10',
 };
 
-/** Returns the known key that is closest under either of its names. */
-function nearestKey(key: string, known: readonly string[]): string | null {
-  const closestMatch = nearest(key, [...new Set([...known, ...known.map(otherNameOf)])]);
-  return known.find((each) => each === closestMatch || otherNameOf(each) === closestMatch) ?? null;
-}
+export const hintForKey = (key: string, known: readonly string[]): string => otherToolKeyHint(key, known) ?? suggestion(key, known);
 
-export function hintForKey(key: string, known: readonly string[]): string {
-  const closestMatch = nearestKey(key, known);
-  return otherToolKeyHint(key, known) ?? (closestMatch === null ? suggestion(key, known) : `did you mean ${closestMatch}?`);
-}
-
-function otherToolKeyHint(key: string, known: readonly string[]): string | null {
+export function otherToolKeyHint(key: string, known: readonly string[]): string | null {
   // `{ endpoints: 1,000 }` has a key 000.
   if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without thousands separators';
   if (known.includes('load') && Object.hasOwn(LOAD_KEY_EXAMPLES, key))
@@ -192,7 +196,7 @@ const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hin
 });
 
 const percentageHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
-  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut|sample|sampling)$/.test(String(path.at(-1)))
+  typeof found === 'number' && /^(percentage|loss|reorder|duplicate|cut|sample|sampling)$/.test(String(path.at(-1)))
     ? 'write it as a percentage: 2%'
     : undefined;
 
@@ -231,7 +235,7 @@ function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], 
   const expected = [...new Set(allowed)];
   const [list, key] = path.slice(-2);
   // `captures: { text: true }` specifies a source but no name.
-  const isUnnamed = (list === 'captures' || list === 'save') && /^(json|header|regex|text)$/.test(String(key));
+  const isUnnamed = list === 'captures' && /^(json|header|regex|text)$/.test(String(key));
   if (typeof found === 'number' && expected.includes('text') && looksLikeDuration(path))
     return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) };
   const hint = isUnnamed

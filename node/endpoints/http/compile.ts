@@ -18,7 +18,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createBlockTimer } from './block-timer.ts';
-import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
+import type { HttpOptions, JourneyStepOptions } from './options.ts';
 import { compileJourneyProgram, isNamedBlock, listSteps } from './program.ts';
 import { createLoginTracker, impliedRedirected } from './redirect-rules.ts';
 
@@ -56,10 +56,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
   const requests = allRequestsOf(options).map(({ request }) => request);
   const streams = requests.flatMap((request) => ('stream' in request ? (request.stream ?? []) : []));
   const check = [...requests, ...streams].flatMap(({ checks = [] }) => checks.map((each) => compileCheck(each, undefined).name));
-  const captures = [
-    ...requests.map((request) => request.save ?? request.captures),
-    ...streams.map((stream) => stream.captures ?? {}),
-  ].flatMap(Object.keys);
+  const captures = [...requests.map((request) => request.captures), ...streams.map((stream) => stream.captures ?? {})].flatMap(Object.keys);
   const blockNames = blockNamesOf(options);
   return {
     name: requests.map((request) => requestNameOf({ ...request, url: request.url ?? '' }, methodOf(request))),
@@ -81,7 +78,6 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
 export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader, trace?: Trace) {
   const trackLogin = createLoginTracker();
   const compile = (request: HttpCallOptions, list: (typeof LISTS)[number], overdueAfterMs?: number): CompiledRequest => {
-    const isHook = list !== 'requests';
     const method = methodOf(request);
     const isAfterLogin = trackLogin(request, method);
     return compileRequest(request, {
@@ -96,11 +92,11 @@ export function compileJourney(options: HttpOptions, recorder: Recorder, readFil
       overdueAfterMs,
       expect: options.expect,
       redirectsMax: options.redirects,
-      redirected: impliedRedirected(options, request, isHook),
-      keepsBodyStart: isHook,
+      redirected: impliedRedirected(options, request),
+      keepsBodyStart: list !== 'requests',
       metricsOf: (name, followsRedirects) => ({
         ...createRequestMetrics(recorder, name, method, followsRedirects, isAfterLogin),
-        ...(options[DECLINES_COOKIES] && { ignoreCookie: undefined }),
+        ...(options.declinesCookies && { ignoreCookie: undefined }),
       }),
       recorder,
     });

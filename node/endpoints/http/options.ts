@@ -7,7 +7,6 @@ import { forEachFields } from '../../plan/for-each.ts';
 import {
   authSchema,
   callFields,
-  EXPECTS_RECORDED_REDIRECTS,
   linkFields,
   methodSchema,
   poolFields,
@@ -199,19 +198,16 @@ const journeySchema = z.strictObject({
     .describe('Requests that run once when the endpoint leaves, such as a logout.'),
 });
 
-/** Marks an explicit `cookies: false`. It is a symbol because the other keys are part of the plan hash. */
-export const DECLINES_COOKIES = Symbol('declines cookies');
-
 /** Cookies are enabled by default with `before`, so that a login cookie is kept. */
 export const optionsSchema = journeySchema.overwrite((options) => ({
   ...options,
   cookies: options.cookies ?? options.before !== undefined,
-  ...(options.cookies === false && { [DECLINES_COOKIES]: true }),
+  ...(options.cookies === false && { declinesCookies: true }),
 }));
 
 export type HttpOptions = z.output<typeof optionsSchema> & {
   /** Limits the attempts at `before`. It is not a scenario key: `run --once` sets it. */
   readonly beforeAttemptsMax?: number;
-  readonly [DECLINES_COOKIES]?: true;
-  readonly [EXPECTS_RECORDED_REDIRECTS]?: true;
+  /** Marks an explicit `cookies: false`. */
+  readonly declinesCookies?: true;
 };

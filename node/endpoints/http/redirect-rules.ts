@@ -1,18 +1,14 @@
 // Derives from a journey what it implies about the redirects of each request.
 
-import { EXPECTS_RECORDED_REDIRECTS, type HttpCallOptions } from '../../plan/http-call-schema.ts';
+import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import { includesRedirect } from '../../protocols/http/destination.ts';
 import { isLoginPage } from '../../stats/metrics/journey-metrics.ts';
 import type { HttpOptions } from './options.ts';
 
 /** Returns `redirected` for a request that has neither that key nor `endsAt`. */
-export function impliedRedirected(options: HttpOptions, request: HttpCallOptions, isHook: boolean): boolean | undefined {
+export function impliedRedirected(options: HttpOptions, request: HttpCallOptions): boolean | undefined {
   const allowsRedirect = includesRedirect(request.expect ?? request.checks?.flatMap(({ status }) => status ?? []));
-  // The importer wrote no `before` or `after`, and added 3xx to the `expect` of each request that had been redirected.
-  const isRecorded = options[EXPECTS_RECORDED_REDIRECTS] === true && !isHook;
-  if (!allowsRedirect) return isRecorded ? false : options.redirected;
-  const isForm = (request.form ?? request.multipart) !== undefined;
-  return isRecorded && isForm ? true : undefined;
+  return allowsRedirect ? undefined : options.redirected;
 }
 
 const LOGOUT = /(?<![a-z])(log|sign)[-_ ]?(out|off)(?![a-z])/i;

@@ -10,7 +10,6 @@ import { decodeText, isEncoding } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
-import { pathAsWritten, withSchemaKeys } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
@@ -298,9 +297,7 @@ export function readScoutFile(file: string, types?: readonly string[]): Result<S
 export function parseScoutFile(yamlText: string, file: string, types?: readonly string[]): Result<ScoutFile> {
   const source = parseYamlSource(yamlText, file);
   if (!source.ok) return source;
-  const { value: root, problems, positionOf } = source.value;
-  const duplicates: ScenarioFinding[] = [];
-  const value = withSchemaKeys(scoutFileSchema, root, [], duplicates);
+  const { value, problems, positionOf } = source.value;
   const parsed = scoutFileSchema.safeParse(value ?? {});
   // The names of plug-ins are known only once they are loaded.
   const knownTypes = parsed.data?.plugins.length ? undefined : types;
@@ -311,10 +308,7 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
         ...unknownNames(parsed.data, 'faults', knownTypes),
       ]
     : findingsOf(parsed.error.issues, scoutFileSchema, value, []);
-  const located = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
-    const writtenPath = pathAsWritten(root, found);
-    return { ...finding, file, key: keyText(writtenPath), ...positionOf(writtenPath, part) };
-  });
+  const located = findings.map(({ path: at, part, ...finding }) => ({ ...finding, file, key: keyText(at), ...positionOf(at, part) }));
   return parsed.success && problems.length + located.length === 0 ? ok(withLabelCommands(parsed.data)) : fail(...problems, ...located);
 }
 

@@ -81,9 +81,7 @@ export function compileRequest(source: HttpCallOptions & { readonly stream?: Str
   const checkedStatuses = (source.checks ?? []).flatMap(({ status, informational }) => (informational ? [] : (status ?? [])));
   const expect = source.expect ?? [...defaults.expect, ...checkedStatuses];
   const checks = (source.checks ?? []).map((check) => compileCheck(check, defaults.recorder));
-  const captures = Object.entries(source.save ?? source.captures).map(([captureName, captureOptions]) =>
-    compileCapture(captureName, captureOptions),
-  );
+  const captures = Object.entries(source.captures).map(([captureName, captureOptions]) => compileCapture(captureName, captureOptions));
   const needsBody = [...checks, ...captures].some((each) => each.needsBody);
   const url = compileUrl(absoluteUrl(defaults.baseUrl, source.url), source.query);
   const compiled = compileBody(source, defaults.readFile);

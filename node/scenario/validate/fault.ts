@@ -5,7 +5,6 @@
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { nearest } from '../../base/suggest.ts';
-import { pathAsWritten } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
@@ -176,5 +175,5 @@ export function parseManualFault(name: string, input: ManualFault, context: Faul
   const raw = { for: input.for, where: input.where, pick: input.pick, [input.type]: input.options };
   const fault = checkFault(validation, name, raw, [], context);
   if (fault !== null) return ok(fault);
-  return fail(...validation.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(pathAsWritten(raw, path)) })));
+  return fail(...validation.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(path) })));
 }

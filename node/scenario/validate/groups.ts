@@ -5,7 +5,6 @@
 import type { z } from 'zod';
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
-import type { Problem } from '../../base/errors.ts';
 import { nearest, suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
@@ -153,7 +152,7 @@ export function checkGroup(
   raw: RawGroup,
   behavior: ParsedBehavior | null,
   context: GroupCheckContext,
-  { findings, warnings }: Findings,
+  { findings }: Findings,
 ): ValidGroup | null {
   const findingCount = findings.length;
   const path = ['groups', name];
@@ -166,11 +165,8 @@ export function checkGroup(
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
   if (behavior !== null) checkImpairment(raw, clientFaultsOf(behavior), path, context, findings);
   if (behavior !== null) checkStreams(raw, behavior, path, findings);
-  if (behavior !== null && !behavior.kind.isPlugin) {
-    const notes: Problem[] = [];
-    addProblems(userCertificateProblems(raw.type, behavior.options, tables, context.machine, notes), [...path, 'behavior'], findings);
-    addProblems(notes, [...path, 'behavior'], warnings);
-  }
+  if (behavior !== null && !behavior.kind.isPlugin)
+    addProblems(userCertificateProblems(raw.type, behavior.options, tables, context.machine), [...path, 'behavior'], findings);
   if (load === null || behavior === null || findings.length > findingCount) return null;
   const allOptions = [behavior, ...(behavior.clients ?? [])].map(({ options }) => options);
   const uploads = uploadsOf(allOptions, tables, context.machine);

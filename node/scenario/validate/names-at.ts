@@ -27,7 +27,7 @@ export function namesAt(root: Mapping, { tables, quotable }: Tables, kinds: read
     if (first === 'setup' || first === 'teardown') return hookNames[first];
     if (first === 'meetings' && (second === 'provision' || second === 'teardown'))
       return [second === 'teardown' ? meetingNames : PROVISION_NAMES, meetingCaptures[second](Number(third)), setupNames];
-    const isBehavior = first === 'groups' && (third === 'behavior' || third === 'behaviour');
+    const isBehavior = first === 'groups' && third === 'behavior';
     return isBehavior ? (namesByGroup.get(String(second))?.(subpath) ?? []) : [];
   };
 }
@@ -56,7 +56,7 @@ function groupNamesAt(group: Mapping, { meetingNames, setupNames, tables, quotab
   const selected = selectedTables(group.data, quotable, tables);
   const general = namesWith(selected);
   const beforeIterations = kind?.iterates ? namesWith(selected.filter(({ perIteration }) => perIteration === undefined)) : general;
-  const behavior = mappingOf(group.behavior ?? group.behaviour);
+  const behavior = mappingOf(group.behavior);
   // If the type is unknown or does not list its names, any message.* name is accepted.
   const ownNamesAt = behaviorNamesAt(behavior, kind?.names ?? ['message.']);
   const namesByClient = new Map<string, NamesAt>();
@@ -78,7 +78,7 @@ function behaviorNamesAt(behavior: Mapping, typeNames: readonly string[]): Names
     if ((list !== 'before' && list !== 'after') || typeof index !== 'number') return [all];
     const request = mappingOf((behavior[list] as readonly unknown[])[index]);
     // A request's own captures are in scope for its later captures, and when it is repeated.
-    const hasOwnCaptures = key === 'captures' || key === 'save' || request.repeat !== undefined;
+    const hasOwnCaptures = key === 'captures' || request.repeat !== undefined;
     return [...(list === 'after' ? [capturedUntilAfter] : []), earlier[list](hasOwnCaptures ? index + 1 : index)];
   };
 }
@@ -102,6 +102,6 @@ export const setupCaptures = (raw: unknown): string[] => [
 /** Other names are rejected and cannot be referenced. */
 const isCaptureName = (name: string): boolean => /^[A-Za-z_][\w.-]*$/.test(name);
 
-/** Returns the names under every `captures:` or `save:` of a behavior, at any depth. */
+/** Returns the names under every `captures:` of a behavior, at any depth. */
 const captureNames = (raw: unknown, prefix = 'captured.'): string[] =>
   capturesIn(raw).flatMap(({ name }) => (isCaptureName(name) ? prefix + name : []));

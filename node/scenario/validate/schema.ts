@@ -4,7 +4,6 @@
 import type { ZodType } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import { coerceAt } from '../../base/yaml/coerce.ts';
-import { withSchemaKeys } from '../../base/yaml/key-aliases.ts';
 import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 
 export type KeyPath = readonly PropertyKey[];
@@ -41,10 +40,9 @@ export interface ValidationContext extends Findings {
 export function checkInput<T>(
   validation: ValidationContext,
   schema: ZodType<T>,
-  raw: unknown,
+  value: unknown,
   path: KeyPath,
 ): { input: unknown; output: T } | null {
-  const value = withSchemaKeys(schema, raw, path, validation.findings);
   // Most schemas check only one value, so generating code for them would cost more than it saves.
   const parsed = schema.safeParse(value, { jitless: true });
   if (parsed.success) return { input: value, output: parsed.data };

@@ -22,14 +22,8 @@ function userTlsOf(options: unknown): TlsOptions | null {
   return hasUserCertificates({ cert: String(cert), key: String(key), pfx: String(pfx) }) ? (mappingOf(options).tls as TlsOptions) : null;
 }
 
-/** The keys of the problems, and of those that are added to `warnings`, are relative to the behavior. */
-export function userCertificateProblems(
-  type: string,
-  behavior: unknown,
-  tables: readonly DataTable[],
-  files: ScenarioFiles,
-  warnings: Problem[],
-): Problem[] {
+/** The keys of the problems are relative to the behavior. */
+export function userCertificateProblems(type: string, behavior: unknown, tables: readonly DataTable[], files: ScenarioFiles): Problem[] {
   const { connections, stream, socket, clients } = mappingOf(behavior);
   const tls = userTlsOf(behavior);
   const isNested = [stream, socket, ...Object.values(mappingOf(clients))].some(userTlsOf);
@@ -42,10 +36,10 @@ export function userCertificateProblems(
   if (connections === 'shared') return problem('connections', 'users with their own certificates cannot share connections', 'remove it');
   if (data.perIteration !== undefined)
     return problem('tls', `a user keeps its certificate, but each iteration takes a new row of ${data.name}`, 'give each user one row');
-  return rowProblems(tls, data, files, warnings);
+  return rowProblems(tls, data, files);
 }
 
-function rowProblems(tls: TlsOptions, table: DataTable, files: ScenarioFiles, warnings: Problem[]): Problem[] {
+function rowProblems(tls: TlsOptions, table: DataTable, files: ScenarioFiles): Problem[] {
   const certificateOf = compileUserCertificate(tls);
   let rowCount = 0;
   for (const { values, where } of rowsOf(table)) {
@@ -57,9 +51,8 @@ function rowProblems(tls: TlsOptions, table: DataTable, files: ScenarioFiles, wa
       if (source === undefined || (name !== 'pfx' && isPemText(source))) continue;
       if (!files.fileExists(source))
         return problem(`tls.${name}`, `${where} gives neither an existing file nor PEM text`, 'paths are relative to the scenario');
-      // Released versions follow links to certificates, so this is only a warning. The bundle refuses other paths outside the folder.
-      const way = warnings.length === 0 && source !== written ? escapeOf(source, written, files) : null;
-      if (way !== null) warnings.push(...problem(`tls.${name}`, `the path in ${where} ${way}`, ESCAPE_HINT));
+      const way = source === written ? null : escapeOf(source, written, files);
+      if (way !== null) return problem(`tls.${name}`, `the path in ${where} ${way}`, ESCAPE_HINT);
     }
     const [invalid] = ++rowCount <= PARSED_ROWS_MAX ? tlsFileProblems(certificate, files) : [];
     if (invalid !== undefined) return [{ ...invalid, message: `${where} ${invalid.message}` }];

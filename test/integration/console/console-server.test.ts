@@ -361,7 +361,7 @@ describe('a run', () => {
 });
 
 describe('a restarted console', () => {
-  it('keeps sessions and tokens unless --forget is given', async () => {
+  it('keeps sessions and tokens unless --revoke-all is given', async () => {
     const statusAfter = async (...flags: string[]): Promise<number[]> => {
       const second = harness.start('console', '--listen', '0', ...flags);
       await until('the link is printed', () => second.out().includes('\n'), SWARM_TIMEOUT_MS);
@@ -375,7 +375,7 @@ describe('a restarted console', () => {
       return reported.map(({ status }) => status);
     };
     expect(await statusAfter()).toEqual([200, 200]);
-    expect(await statusAfter('--forget')).toEqual([401, 401]);
+    expect(await statusAfter('--revoke-all')).toEqual([401, 401]);
     expect(await statusAfter()).toEqual([401, 401]);
   });
 });

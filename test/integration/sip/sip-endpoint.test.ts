@@ -41,7 +41,7 @@ async function runCalls({ settings = {}, behavior = {}, endpoints = 6, stay = '5
       url: `${target.url}/api/meetings`,
       json: { title: 'm' },
       expect: 201,
-      save: { id: '$.id', passcode: '$.passcode', uri: '$.sipUri' },
+      captures: { id: '$.id', passcode: '$.passcode', uri: '$.sipUri' },
     },
   };
   const group = {

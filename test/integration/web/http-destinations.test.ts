@@ -6,7 +6,6 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
-import { makePlan } from '../../../node/plan/plan.ts';
 import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
@@ -104,23 +103,12 @@ it('fails a request that ends elsewhere, names both places, and ends the iterati
   expect(JSON.stringify(worker.errors())).toContain(`ended at ${site}/login instead of /orders/*`);
 });
 
-const RELEASED_IMPORT = 'expect: 2xx # a redirect that was not in the recording counts as a failure';
-
 it.each<[string, object[], string[]]>([
-  [RELEASED_IMPORT, [login('right', { expect: '2xx, 3xx' }), page()], []],
-  [RELEASED_IMPORT, [login('wrong', { expect: '2xx, 3xx' }), page()], ['not-redirected']],
-  [RELEASED_IMPORT, [page()], ['unexpected-redirect']],
-  [RELEASED_IMPORT, [page({ endsAt: '/login' })], []],
   ['expect: 2xx', [page(), login('wrong', { expect: '2xx, 3xx' }), login('right')], []],
   ['redirected: false', [page()], ['unexpected-redirect']],
   ['redirected: false', [login('right', { redirected: true }), page()], []],
 ])('applies `%s` to the requests of a group (%#)', async (line, requests, causes) => {
   expect(causesOf(await journey(requests, line))).toEqual(causes);
-});
-
-it('keeps the plan hash of a released import', async () => {
-  const hashWith = async (line: string) => makePlan((await start('http', { requests: [page()] }, line)).scenario).hash;
-  expect(await hashWith(RELEASED_IMPORT)).toBe(await hashWith('expect: 2xx'));
 });
 
 it('gives a socket the redirect itself if its login expects one among other statuses', async () => {

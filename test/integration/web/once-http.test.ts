@@ -38,7 +38,7 @@ async function startServer() {
   const url = await listen(server);
   const meetings = (provision = '/meetings', teardown = '/meetings/${meeting.id}') => ({
     count: 50,
-    provision: { method: 'POST', url: url + provision, save: { id: '$.id' } },
+    provision: { method: 'POST', url: url + provision, captures: { id: '$.id' } },
     teardown: { method: 'DELETE', url: url + teardown },
   });
   const journey = (behavior: object, overrides?: object) =>
@@ -157,7 +157,7 @@ test('warns that a meeting may remain if the target created it but a capture fai
   const { meetings, journey } = await startServer();
   const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
   const { provision, ...rest } = meetings();
-  const run = await runOnceInProcess(harness, { meetings: { ...rest, provision: { ...provision, save: { id: '$.absent' } } }, groups });
+  const run = await runOnceInProcess(harness, { meetings: { ...rest, provision: { ...provision, captures: { id: '$.absent' } } }, groups });
   expect(run).toMatchObject({ code: 100, text: expect.stringContaining('the meeting may exist there') });
   expect((await runOnceInProcess(harness, { meetings: meetings('/invalid'), groups })).text).not.toContain('may exist');
 });

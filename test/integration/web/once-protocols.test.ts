@@ -29,7 +29,7 @@ async function start(options: Partial<TargetOptions> = {}) {
       method: 'POST',
       url: `${target.url}/api/meetings`,
       json: { title: 'once', passcode: '4711' },
-      save: { id: '$.id', sipUri: '$.sipUri' },
+      captures: { id: '$.id', sipUri: '$.sipUri' },
     },
   };
   const runGroups = (groups: object, stay = '2s') => runOnce(harness, { targets: { any: '127.0.0.1:*' }, meetings, groups }, '--for', stay);

@@ -47,7 +47,7 @@ async function startRooms(overrides: object = {}, load: object = { endpoints: 6,
       url: `${target.url}/api/meetings`,
       json: { title: 'room ${meeting.index}' },
       expect: 201,
-      save: { id: '$.id', passcode: '$.passcode' },
+      captures: { id: '$.id', passcode: '$.passcode' },
     },
     teardown: { url: `${target.url}/api/meetings/\${meeting.id}` },
   };

@@ -139,7 +139,7 @@ describe('a run', () => {
       });
       return new Promise((done) => child.once('close', (code) => done(code ?? -1)));
     };
-    const [spot, ...others] = [runNode('spot', '--watch-notice', 'aws'), runNode('one'), runNode('two')];
+    const [spot, ...others] = [runNode('spot', '--watch-interruption', 'aws'), runNode('one'), runNode('two')];
     const before = await harness.untilStatus(data, 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
     const shards = before.nodes.find(({ name }) => name === 'spot')?.shards ?? 0;
     expect(shards).toBeGreaterThan(0);

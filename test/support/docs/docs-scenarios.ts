@@ -36,7 +36,7 @@ export function completeScenario(fragment: Mapping, heading: string): Mapping {
   const baseScenario = {
     name: 'part',
     targets: { api: 'http://127.0.0.1:1', rooms: 'ws://127.0.0.1:1', events: 'ws://127.0.0.1:1' },
-    meetings: { count: 3, provision: { url: 'http://127.0.0.1:1/', save: { id: '$.id', passcode: '$.passcode' } } },
+    meetings: { count: 3, provision: { url: 'http://127.0.0.1:1/', captures: { id: '$.id', passcode: '$.passcode' } } },
   };
   if (!hasSections) return { ...baseScenario, groups: { visitors: completeGroup({ meetings: 'round-robin', ...fragment }, heading) } };
   const hasFaults = fragment.faults !== undefined;

@@ -81,7 +81,7 @@ describe('valuesFor', () => {
       'group.name': 'viewers',
       'endpoint.index': '1',
       'endpoint.id': 'viewers-1',
-      'endpoint.life': '2',
+      'endpoint.session': '2',
       'meeting.index': '3',
       'meeting.id': 'm-3',
       'data.user': 'bob',

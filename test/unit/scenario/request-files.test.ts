@@ -183,13 +183,13 @@ describe('a file that a row chooses', () => {
     expect(problems).toMatchObject([{ message: `\${${name}} cannot choose a file` }]);
   });
 
-  it('causes only a warning if it is a linked certificate, which released versions accept', () => {
+  it('cannot be a certificate that is linked from outside the folder', () => {
     const behavior = { tls: { cert: './${data.name}.pem', key: './${data.name}.key' }, requests: [{ url: 'https://a/' }] };
     const { cert, key } = selfSigned();
     writeFileSync(join(parent, 'ann.key'), key);
     const groups = { users: { type: 'http', data: 'rows', load: LOAD, behavior } };
-    const { scenario } = parse({}, { 'ann.pem': cert, 'ann.key': { link: '../ann.key' } }, { groups });
-    expect(scenario?.notes).toMatchObject([{ key: 'groups.users.behavior.tls.key', message: expect.stringContaining('symbolic link') }]);
+    const { problems } = parse({}, { 'ann.pem': cert, 'ann.key': { link: '../ann.key' } }, { groups });
+    expect(problems).toMatchObject([{ key: 'groups.users.behavior.tls.key', message: expect.stringContaining('symbolic link') }]);
   });
 
   it('is read once for all requests of a group', () => {

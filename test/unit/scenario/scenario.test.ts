@@ -11,7 +11,7 @@ variables:
 targets: { api: 'http://127.0.0.1:8080' }
 meetings:
   count: 4
-  provision: { url: '\${targets.api}/m', save: { id: $.id } }
+  provision: { url: '\${targets.api}/m', captures: { id: $.id } }
 groups:
   viewers:
     type: http
@@ -45,7 +45,7 @@ describe('a valid scenario', () => {
           method: 'POST',
           url: 'http://127.0.0.1:8080/m',
           expect: [[200, 299]],
-          save: { id: '$.id' },
+          captures: { id: '$.id' },
           timeout: 10_000,
         },
         teardown: null,

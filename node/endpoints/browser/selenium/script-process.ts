@@ -29,8 +29,7 @@ export interface ScriptProcess {
 
 /** For example, `meeting.joinUrl` becomes QUILT_MEETING_JOIN_URL. */
 function variableName(valueName: string): string {
-  const documentedName = valueName === 'endpoint.life' ? 'endpoint.session' : valueName;
-  return `QUILT_${documentedName.replace(/(?<=[a-z\d])(?=[A-Z])|\W/g, '_').toUpperCase()}`;
+  return `QUILT_${valueName.replace(/(?<=[a-z\d])(?=[A-Z])|\W/g, '_').toUpperCase()}`;
 }
 
 function environmentOf({ url, environment = {} }: BrowserOptions, context: EndpointContext, remoteUrl: string): Record<string, string> {

@@ -273,7 +273,7 @@ describe('commands', () => {
   });
 
   it("waits for its meeting's values, and counts the wait as lateness", async () => {
-    const meetings = { count: 2, provision: { url: 'http://127.0.0.1:9/m', save: { id: '$.id' } } };
+    const meetings = { count: 2, provision: { url: 'http://127.0.0.1:9/m', captures: { id: '$.id' } } };
     const worker = await startLoadedWorker({ meetings, ...scenarioOf(step, { meetings: 'round-robin' }) });
     await worker.advance(1_000);
     expect(worker.sessions).toHaveLength(0);

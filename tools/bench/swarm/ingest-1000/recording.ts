@@ -90,7 +90,7 @@ export async function recordWindows(harness: SwarmHarness, seconds: number): Pro
 targets: { api: '${target.url}', sfu: '${target.wsUrl}' }
 meetings:
   count: ${MEETINGS}
-  provision: { method: POST, url: '\${targets.api}/api/meetings', json: { title: m }, expect: 201, save: { id: $.id, sipUri: $.sipUri } }
+  provision: { method: POST, url: '\${targets.api}/api/meetings', json: { title: m }, expect: 201, captures: { id: $.id, sipUri: $.sipUri } }
 ${groups(target.sipPort ?? 0, load, { uri: `\${meeting.sipUri}`, id: `\${meeting.id}`, index: `\${meeting.index}` })}
 `);
   const run = harness.start(['run', scenario, '--nodes', '1']);

@@ -16,7 +16,7 @@ name: mesh-200
 targets: { api: 'http://127.0.0.1:9' }
 meetings:
   count: 1000
-  provision: { method: POST, url: '\${targets.api}/meetings', save: { id: $.id } }
+  provision: { method: POST, url: '\${targets.api}/meetings', captures: { id: $.id } }
 groups:
   participants:
     type: http
