@@ -130,7 +130,7 @@ export interface EndpointType<Options = unknown> {
    * It is part of the plan hash.
    */
   readonly arrivalStayMs?: (options: Options) => number | undefined;
-  /** Refines the estimates without changing the plan hash. `isArrival` is true in the open model. */
+  /** Refines the estimate for TLS, and for arrivals that finish early. `isArrival` is true in the open model. */
   readonly expectedUse?: (options: Options, isArrival: boolean) => ExpectedUse | undefined;
   /** Estimates the bandwidth of one active endpoint. If omitted, the plan assumes a default, and states that the cost is unknown. */
   readonly traffic?: (options: Options, context: TrafficContext) => Traffic;

@@ -64,7 +64,7 @@ export interface FaultSchedule {
   readonly steadyWindowMs: number;
   /** Number of scouts that the load waits for. It also waits for a matching scout for each fault that needs one. */
   readonly scoutsExpected: number;
-  /** Absent without stop conditions, so that the plan hash of such a scenario does not depend on this field. */
+  /** Absent without stop conditions. */
   readonly stop?: StopConditions;
 }
 

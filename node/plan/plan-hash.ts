@@ -1,18 +1,18 @@
 // Computes the plan hash, by which nodes verify that they expand a scenario identically, and comparisons recognize the
-// same scenario. It covers data only, so descriptions and messages can be reworded.
+// same scenario. It covers data only, so descriptions and messages can be reworded, and estimates of costs corrected.
 
 import { createHash } from 'node:crypto';
 import { writeCanonicalJson } from '../base/canonical-json.ts';
-import type { Plan } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 
 /**
- * Increment it when the hash of an unchanged scenario changes, for example because a field is renamed. Hashes of
- * different versions cannot be compared. Those of version 1, up to release 0.3.0, have no prefix.
+ * Increment it when the hash of an unchanged scenario differs from that of the last release, for example because a field
+ * is renamed or added. Hashes of different versions cannot be compared (results/schemas/plan-identity.ts).
  */
-const PLAN_HASH_VERSION = 2;
+const PLAN_HASH_VERSION = 3;
 
-export function hashOfPlan({ secrets, hasDefaultDeadline: _, ...redacted }: ValidScenario, plan: Omit<Plan, 'hash'>): string {
+/** `expansion` holds the figures that were computed from the scenario. */
+export function hashOfPlan({ secrets, hasDefaultDeadline: _, ...redacted }: ValidScenario, expansion: object): string {
   // `files` depends on the machine. The files' content is already part of the data and behaviors.
   const {
     description: _description,
@@ -26,7 +26,7 @@ export function hashOfPlan({ secrets, hasDefaultDeadline: _, ...redacted }: Vali
   const faults = faultSchedule?.faults.map(({ text: _text, ...fault }) => fault);
   const scenario = { ...settings, groups: groups.map(hashedGroup), faultSchedule: faultSchedule && { ...faultSchedule, faults } };
   const hash = createHash('sha256');
-  writeCanonicalJson({ scenario, plan }, (chunk) => hash.update(chunk));
+  writeCanonicalJson({ scenario, expansion }, (chunk) => hash.update(chunk));
   return `v${PLAN_HASH_VERSION}-${hash.digest('hex')}`;
 }
 
@@ -50,6 +50,7 @@ function hashedGroup(group: ValidGroup): object {
     assume: undefined,
     uploads: undefined,
     connections: undefined,
+    costMillicores: undefined,
     expectedUse: undefined,
     clientFaults: undefined,
     harmlessWaitMs: undefined,

@@ -63,11 +63,16 @@ export function makePlan(scenario: ValidScenario): Plan {
     durationMs,
     gracefulStopMs: Math.max(scenario.gracefulStopMs, ...scenario.groups.map((group) => group.gracefulStopMs)),
     restartRatePerS: Math.max(1, peakStartsPerSecond(allTimes.starts)),
-    shards,
     ...((teardownMsMax > 0 || scenario.setup !== undefined) && { setup: { teardownMsMax } }),
   };
   const groupNames = scenario.groups.map(({ name }) => name);
-  return { hash: hashOfPlan(scenario, content), ...content, groupNames, shards: withExpectedCosts(shards, groups) };
+  // The endpoint shards follow from estimated costs, and the manifest has their counts.
+  const expansion = {
+    ...content,
+    meetingShards: shardCountsByKind.meetings,
+    groups: groups.map(({ sorted: { starts, stops }, activeMax }) => [starts.length, activeMax, starts[0] ?? 0, stops.at(-1) ?? 0]),
+  };
+  return { hash: hashOfPlan(scenario, expansion), ...content, groupNames, shards };
 }
 
 /** Returns the expected cost of each planned endpoint at the peak. Arrivals that have done their work cost nothing. */
@@ -81,17 +86,6 @@ function expectedCostOf({ group: { expectedUse }, starts, stops, activeMax }: Gr
   const busyStops = stops.map((stopMs, at) => Math.min(stopMs, starts[at]! + busyMs));
   const busyMax = peakConcurrency(sortedTimes([{ starts, stops: busyStops }]));
   return startMillicores + (millicores * busyMax) / Math.max(1, activeMax);
-}
-
-/** Declared costs are part of the plan hash, so the expected ones replace them after hashing. */
-function withExpectedCosts(shards: readonly Shard[], groups: readonly GroupSessions[]): Shard[] {
-  const endpointCosts = groups.map(expectedCostOf);
-  return shards.map((shard) => {
-    const endpointCost = endpointCosts[shard.groupIndex];
-    if (endpointCost === undefined) return shard;
-    const steps = Math.max(1, Math.round((endpointCost * shard.activeMax) / COST_STEP_MILLICORES));
-    return { ...shard, costMillicores: steps * COST_STEP_MILLICORES };
-  });
 }
 
 /** Returns the expected cost of a shard. Its declared cost is rounded up, which overstates that of a small one. */
@@ -113,7 +107,7 @@ export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonl
   const groups = scenario.groups.map((group) => sessionsOf(scenario, group));
   for (const [index, sessions] of groups.entries())
     shards.push(...stripesOf(sessions, counts[index]!, shards.length, plan.meetingCount > 0));
-  return { ...plan, shards: withExpectedCosts(shards, groups) };
+  return { ...plan, shards };
 }
 
 /** Returns the peak number of concurrent endpoints in a group. */
@@ -278,7 +272,12 @@ function stripesOf(sessions: GroupSessions, stripes: number, firstId: number, ar
     bucket.starts.push(sessions.starts[at]!);
     bucket.stops.push(sessions.stops[at]!);
   });
-  const endpointCost = endpointCostOf(group, sessions.activeMax);
+  const expectedCost = expectedCostOf(sessions);
+  const endpointCost = expectedCost ?? endpointCostOf(group, sessions.activeMax);
+  const costOf = (activeMax: number): number =>
+    expectedCost === undefined
+      ? Math.max(1, Math.ceil(endpointCost * activeMax))
+      : Math.max(1, Math.round((endpointCost * activeMax) / COST_STEP_MILLICORES)) * COST_STEP_MILLICORES;
   return buckets.map((bucket, stripe) => {
     const times = sortedTimes([bucket]);
     const activeMax = peakConcurrency(times);
@@ -293,7 +292,7 @@ function stripesOf(sessions: GroupSessions, stripes: number, firstId: number, ar
       meetingCount: 0,
       count: times.starts.length,
       activeMax,
-      costMillicores: Math.max(1, Math.ceil(endpointCost * activeMax)),
+      costMillicores: costOf(activeMax),
       startMs: times.starts[0] ?? 0,
       stopMs: times.stops.at(-1) ?? 0,
       needsMeetings: areMeetingsProvisioned && group.meetings !== null,

@@ -1,6 +1,6 @@
 // Declares the settings that apply to a whole run. They travel as one object from the command to the nodes, the workers
 // and the endpoint types (`GroupContext.settings`), so a new setting needs an entry here and the code that reads it.
-// A setting that has its default is absent, so that adding one changes neither plan hashes nor bundles.
+// A setting that has its default is absent.
 
 import * as z from 'zod';
 import { isSecretName } from '../base/secrets.ts';

@@ -1,7 +1,7 @@
 // Types of a validated scenario, in which references are resolved, durations are in milliseconds and defaults are
 // filled in. parseScenario produces it, identically on every node; plan.ts turns it into shards, and workers read their
 // groups' options from it. Strings that still contain ${meeting.x}, ${data.x}, ${endpoint.x} or ${group.name} are
-// templates for substitute.ts. Renaming a field needs a new version of the plan hash.
+// templates for substitute.ts. A change to the fields can need a new version of the plan hash.
 
 import type * as z from 'zod';
 import type { Problem } from '../base/errors.ts';
@@ -221,7 +221,7 @@ export type MeetingView = 'all' | 'speaker' | number;
 export type VerifyOptions = Readonly<z.output<typeof verifySchema>>;
 
 export interface ValidMeetings {
-  /** Absent if it is off, so that the plan hash of such a scenario does not depend on this field. */
+  /** Absent if it is off. */
   readonly verify?: VerifyOptions;
   readonly count: number;
   readonly provision: MeetingCall | readonly MeetingCall[] | null;
@@ -270,15 +270,15 @@ export interface ValidScenario extends ScenarioSettings {
   readonly targets: Readonly<Record<string, string>>;
   /** Omitted if the scenario has no `values` section. */
   readonly values?: Readonly<Record<string, NamedValueOptions>>;
-  /** Absent without these sections, so that the plan hash of such a scenario does not depend on the fields. */
+  /** Absent without these sections. */
   readonly setup?: HookCalls;
   readonly teardown?: HookCalls;
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
-  /** Absent without a warm-up, so that the plan hash of such a scenario does not depend on this field. */
+  /** Absent without a warm-up. */
   readonly warmUpMs?: number;
-  /** The replacements that the scenario sets. Absent without any, for the same reason. */
+  /** The replacements that the scenario sets. Absent without any. */
   readonly defaultThresholds?: readonly DefaultThreshold[];
   /** The fault schedule. Omitted if the scenario has no faults, scouts, steady state or stop conditions. */
   readonly faultSchedule?: FaultSchedule;

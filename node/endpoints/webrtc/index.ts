@@ -26,15 +26,16 @@ import { webrtcTargetsOf } from './targets.ts';
 import { webrtcTraffic } from './traffic.ts';
 import { transportSharesOf, transportTagValues } from './transports.ts';
 
-/** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */
-const MILLICORES_PER_PACKET = 0.016;
-const MILLICORES_IDLE = 0.1;
+/**
+ * CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP.
+ * `npm run bench -- webrtc-density` measures 1.6 to 1.8 millicores for a participant, for which these give 1.6.
+ */
+const MILLICORES_PER_PACKET = 0.0112;
+const MILLICORES_IDLE = 0.07;
 /** A connection with data channels runs on node-datachannel, which costs more. */
 const CHANNELS_FACTOR = 4;
 /** The cost of a packet relative to UDP, with a margin, because TCP cannot batch the system calls of several connections. */
 const TRANSPORT_FACTORS: Readonly<Record<IceTransport, number>> = { udp: 1, tcp: 1.5, 'turn-udp': 1, 'turn-tcp': 1.5, 'turn-tls': 2 };
-/** `npm run bench -- webrtc-density` measures 1.6 to 1.8 millicores for a participant that declares 2.3. */
-const MEASURED_COST_FACTOR = 0.7;
 
 function costMillicores(options: WebrtcOptions): number {
   const { sends, subscription, capabilities } = webrtcBehaviorOf(options);
@@ -95,7 +96,6 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,
-  expectedUse: (options) => ({ millicores: costMillicores(options) * MEASURED_COST_FACTOR }),
   traffic: webrtcTraffic,
   sendsTraceContext: true,
   prepare,

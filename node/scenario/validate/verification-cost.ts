@@ -5,12 +5,8 @@ import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { CallStreamOptions } from '../../protocols/calls/media-options.ts';
 import { sum } from '../../stats/numbers.ts';
 
-/**
- * Millicores for one member's marks and records, and for listening to one stream in each codec. Declared costs are part of the plan
- * hash, so new measurements change only the expected ones.
- */
-const DECLARED = { member: 0.15, g711: 0, g722: 0.5, opus: 2.5 };
-const EXPECTED = { member: 0.25, g711: 0.3, g722: 0.8, opus: 3.5 };
+/** Millicores for one member's marks and records, and for listening to one stream in each codec. */
+const COSTS = { member: 0.25, g711: 0.3, g722: 0.8, opus: 3.5 };
 /** Silent tracks are not decoded, and at most this many members of a verified meeting are audible at once. */
 const AUDIBLE_TRACKS_MAX = 6;
 
@@ -19,15 +15,16 @@ interface WebrtcBehavior {
   readonly subscribe?: number | { readonly publishers?: number };
 }
 
-function millicoresOf({ type, behavior }: Pick<ValidGroup, 'type' | 'behavior'>, costs: typeof DECLARED, sample: number, tracks: number) {
+function millicoresOf({ type, behavior }: Pick<ValidGroup, 'type' | 'behavior'>, sample: number, audibleTracks: number): number {
   if (type === 'webrtc') {
     const isMixed = (behavior as WebrtcBehavior).janus?.plugin === 'audiobridge';
-    return costs.member + sample * costs.opus * (isMixed ? 1 : tracks);
+    const tracks = isMixed ? 1 : Math.min(audibleTracks, subscribedTracksOf(behavior as WebrtcBehavior));
+    return COSTS.member + sample * COSTS.opus * tracks;
   }
   if (type !== 'sip' && type !== 'h323') return 0;
   const { audio } = (behavior as { readonly media: CallStreamOptions }).media;
   const codec = typeof audio === 'object' ? audio.codec : undefined;
-  return costs.member + (codec === 'opus' ? sample * costs.opus : codec === 'G722' ? costs.g722 : costs.g711);
+  return COSTS.member + (codec === 'opus' ? sample * COSTS.opus : codec === 'G722' ? COSTS.g722 : COSTS.g711);
 }
 
 function subscribedTracksOf({ subscribe }: WebrtcBehavior): number {
@@ -41,12 +38,11 @@ export function withVerificationCost(groups: readonly ValidGroup[], sample: numb
   return groups.map((group) => {
     if (sample === undefined || group.meetings === null) return group;
     const { costMillicores, expectedUse, clients = [] } = group;
-    const members = [group, ...clients];
-    const declared = sum(members.map((each) => millicoresOf(each, DECLARED, sample, audibleTracks)));
-    if (declared === 0) return group;
-    const receivedTracksOf = (behavior: unknown): number => Math.min(audibleTracks, subscribedTracksOf(behavior as WebrtcBehavior));
-    const expected = sum(members.map((each) => millicoresOf(each, EXPECTED, sample, receivedTracksOf(each.behavior))));
-    const millicores = (expectedUse?.millicores ?? costMillicores) + expected;
-    return { ...group, costMillicores: costMillicores + declared, expectedUse: { ...expectedUse, millicores } };
+    const added = sum([group, ...clients].map((each) => millicoresOf(each, sample, audibleTracks)));
+    return {
+      ...group,
+      costMillicores: costMillicores + added,
+      ...(expectedUse && { expectedUse: { ...expectedUse, millicores: expectedUse.millicores + added } }),
+    };
   });
 }

@@ -80,8 +80,6 @@ it('expects a WebRTC member to decode only the tracks that it subscribes to', ()
   const [one, three, unknown] = [1, { publishers: 3 }, undefined].map(
     (subscribe) => withVerificationCost([{ ...parsed.value.groups[0]!, type: 'webrtc', behavior: { subscribe } }], 1)[0]!,
   );
-  expect(three!.expectedUse!.millicores).toBeGreaterThan(2 * one!.expectedUse!.millicores);
-  expect(unknown!.expectedUse!.millicores).toBeGreaterThan(three!.expectedUse!.millicores);
-  // The declared cost is part of the plan hash.
-  expect(one!.costMillicores).toBe(unknown!.costMillicores);
+  expect(three!.costMillicores).toBeGreaterThan(2 * one!.costMillicores);
+  expect(unknown!.costMillicores).toBeGreaterThan(three!.costMillicores);
 });

@@ -202,6 +202,16 @@ describe('a request that only one run made', () => {
     expect(evaluatedRows(first, withRows([sharedRow], { planHash: 'another' }))).toMatchObject(undecided);
     expect(evaluatedRows(withRows([sharedRow, row('b', 3, () => 5)]), withRows([sharedRow]))).toMatchObject(undecided);
   });
+
+  it('is still missing against a baseline with an older version of the plan hash, unless the scenario shows an edit', () => {
+    const first = withRows([sharedRow, row('b', 50, () => 5)], { planHash: 'v2-0f' });
+    const stateAfter = (rows: Parameters<typeof withRows>[0], changes = {}) =>
+      evaluatedRows(first, withRows(rows, { planHash: 'v3-1a', ...changes })).map(({ state }) => state);
+    expect(stateAfter([sharedRow])).toEqual(['no-samples']);
+    expect(stateAfter([sharedRow, row('renamed', 50, () => 5)])).toEqual(['chance']);
+    expect(stateAfter([sharedRow], { scenario: 'another' })).toEqual(['chance']);
+    expect(stateAfter([sharedRow], { plannedDurationMs: 1 })).toEqual(['chance']);
+  });
 });
 
 it('lists exceeded budgets first, with the size of the change', () => {
