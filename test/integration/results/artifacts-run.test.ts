@@ -242,7 +242,8 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     expect(measured(fromStore)).toEqual(measured(local));
 
     const seed = idOf(local, 'seed');
-    for (const { key, source } of nodes[seed]?.segments ?? []) if (/^(windows\.|facts\.|summary\.json)/.test(source)) rmSync(join(store, runId, seed, key));
+    for (const { key, source } of nodes[seed]?.segments ?? [])
+      if (/^(windows\.|facts\.|summary\.json)/.test(source)) rmSync(join(store, runId, seed, key));
     const withoutCoordinator = await harness.runInProcess('report', 'dir:whole-store', '--run', runId, '--json');
     expect(summaryOf(withoutCoordinator).integrity.windows).toBe(local.integrity.windows);
     expect(summaryOf(withoutCoordinator).load.total.started).toBe(local.load.total.started);
