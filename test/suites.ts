@@ -35,22 +35,25 @@ export const WITH_VITE = [
   'test/smoke/fast-paths.test.ts',
 ];
 
-/** The files of `npm test`. They keep two cores busy, so a file adds half of its CPU time to the wait. */
+/**
+ * The files of `npm test`. They keep two cores busy, so a file adds half of its CPU time to the wait. The verdict's laws and
+ * default thresholds stay here although they are expensive, because a wrong verdict is the worst fault that a change can cause.
+ */
 export const QUICK = {
   include: [
     ...CPU_BOUND,
-    'test/compliance/{endpoint,endpoint-programs,fault,metric,cloud-gce,cloud-k8s}.test.ts',
+    'test/compliance/{endpoint,fault,metric}.test.ts',
     'test/integration/{run,exec}.test.ts',
     'test/integration/cloud/committee-mirror.test.ts',
     'test/integration/faults/{agent,proxy}.test.ts',
     'test/integration/script/script.test.ts',
     'test/integration/sip/sip-stack.test.ts',
     'test/integration/swarm/{hosted-node,mesh}.test.ts',
-    'test/integration/web/{http-features,http-framing,http-outcomes,warm-up,websocket-steps}.test.ts',
+    'test/integration/web/{http-features,http-framing,http-outcomes}.test.ts',
     'test/integration/webrtc/webrtc-target.test.ts',
   ],
   exclude: [
-    'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip,verdict-laws}.test.ts',
+    'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip}.test.ts',
     'test/property/{codec,http2,media-codecs,merge-windows,plan,stats}.test.ts',
     'test/property/{cheapest-mix,rtp,valid-imports}.test.ts',
     'test/sim/{absence,alarms,departure,early-end,large-swarms,new-address,reachability,rebalance,seed-range,seeds,setup,troubles}.test.ts',
@@ -58,7 +61,7 @@ export const QUICK = {
     'test/unit/protocols/{media/marks/detector,media/sources-clips,sip/stack-network}.test.ts',
     'test/golden/released.test.ts',
     'test/unit/results/explain/{findings,ramps}.test.ts',
-    'test/unit/results/judge/{account/default-thresholds,compare/servers,lateness}.test.ts',
+    'test/unit/results/judge/{compare/servers,lateness}.test.ts',
     'test/unit/results/{measure/timeline,summary/backends}.test.ts',
     'test/unit/app/{compile-module,launch/utilization,run/conclude-run,run/leave-report}.test.ts',
     'test/unit/faults/scheduler/fault-scheduler.test.ts',

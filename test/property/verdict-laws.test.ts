@@ -3,9 +3,12 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { keyedRng } from '../../node/base/rng.ts';
+import { summarize } from '../../node/results/summarize.ts';
 import { cases, fc } from '../support/fast-check.ts';
 import {
+  factsOf,
   failureCodesOf,
+  measureUsers,
   type SimulatedGroup,
   type SimulatedRequest,
   type SimulatedRun,
@@ -127,7 +130,7 @@ it('never passes a failed run because its failures happened together', async () 
       const apart = failureCodesOf(simulateUsers(run));
       const isAboutTheEnd = apart.some((code) => ['stopped-answering', 'request-stopped', 'stream-lost'].includes(code));
       const together = { ...run, groups: [movedTogether(run.groups[0]!, isAboutTheEnd ? 1 : start)] };
-      expect(!passes(together) || apart.length === 0).toBe(true);
+      expect(apart.length === 0 || !passes(together)).toBe(true);
     },
   );
   await fc.assert(law, casesWithSeed(68_002));
@@ -158,8 +161,10 @@ it('gives the same reasons beside an unrelated threshold', async () => {
     // Like a rate of cache hits, it is sampled after successful responses only.
     const ownRateOf: SimulatedGroup['ownRateOf'] = ({ index }, outcome) => (outcome === 200 ? index % 2 === 0 : null);
     const groups = [{ ...groupOf('shop', shape.group), ownRateOf }, groupOf('other', { ...shape.group, failures: [] })];
+    const run = { ...runOf(shape), groups };
+    const aggregate = measureUsers(run);
     const defaultReasonsWith = (thresholds: readonly string[]): string[] =>
-      failureCodesOf(simulateUsers({ ...runOf(shape), groups, thresholds })).filter((code) => code !== 'threshold-failed');
+      failureCodesOf(summarize(aggregate, factsOf({ ...run, thresholds }))).filter((code) => code !== 'threshold-failed');
     expect(defaultReasonsWith([...shape.thresholds, threshold])).toEqual(defaultReasonsWith(shape.thresholds));
   });
   await fc.assert(law, casesWithSeed(68_005));

@@ -9,7 +9,7 @@ import { createRequestMetrics, httpMetrics } from '../../../node/protocols/http/
 import { OVERDUE_MS_MIN } from '../../../node/protocols/http/recent-max-latency.ts';
 import { ResponseAccount } from '../../../node/protocols/http/response-account.ts';
 import type { HttpResponse } from '../../../node/protocols/http/types.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
 import type { InjectionFacts, SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
 import { rollupKey } from '../../../node/results/measure/timeline.ts';
 import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
@@ -154,7 +154,7 @@ function injectionOf({ type, options, atS, forS }: SimulatedFault, index: number
   return { ...state, name: fault.name, type, text: '', forMs: fault.forMs, hosts, reach: faultReachOf(fault, scenario) };
 }
 
-function factsOf(run: SimulatedRun): SummaryFacts {
+export function factsOf(run: SimulatedRun): SummaryFacts {
   const scenario = scenarioOf(run);
   const facts = sampleFacts({
     seconds: run.seconds,
@@ -217,7 +217,8 @@ function startGroup(group: SimulatedGroup, workers: readonly ReturnType<typeof c
   return { group, users, runSecond };
 }
 
-export function simulateUsers(run: SimulatedRun): Summary {
+/** The thresholds and faults of the run have no effect on its measurements. */
+export function measureUsers(run: SimulatedRun): Aggregate {
   const { seconds, nodes = 1, workers: workersPerNode = 1 } = run;
   const facts = factsOf(run);
   const aggregate = createAggregate({ isWinner: () => true, metrics: () => METRICS });
@@ -244,8 +245,10 @@ export function simulateUsers(run: SimulatedRun): Summary {
       addWindowToAggregate(aggregate, `node-${node}`, { ...time, series, errors, load, health: CLEAN_HEALTH });
     }
   }
-  return summarize(aggregate, facts);
+  return aggregate;
 }
+
+export const simulateUsers = (run: SimulatedRun): Summary => summarize(measureUsers(run), factsOf(run));
 
 /** Returns the codes of the reasons that fail a run. */
 export const failureCodesOf = ({ verdict }: Summary): string[] =>
