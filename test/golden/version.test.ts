@@ -14,6 +14,7 @@ const RELEASES = [
   { commit: 'e9befba5', version: '0.3.0', wireVersion: 2 },
   { commit: 'e850f7f9', version: '0.3.0', wireVersion: 3 },
   { commit: '411175e4', version: '0.4.0', wireVersion: 4 },
+  { commit: 'a6e31f57', version: '0.5.0', wireVersion: 5 },
 ];
 
 it('shares its version number with no release that has another wire version', () => {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -18,6 +18,17 @@ afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 
 const report = (...args: string[]) => spawnSync(process.execPath, [entry, 'report', ...args], { cwd, encoding: 'utf8' });
 const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
+
+it.each(readdirSync(released))('opens the run of release %s', (release) => {
+  cpSync(join(released, release, 'run'), join(cwd, release), { recursive: true });
+  expect(report(release)).toMatchObject({ status: 0, stdout: expect.stringMatching(/^ {2}PASS/m) });
+});
+
+it('treats an empty variable as one that is not set', () => {
+  const env = { ...process.env, QUILT_SUMMARY_MODE: '' };
+  const result = spawnSync(process.execPath, [entry, 'report', 'run'], { cwd, env, encoding: 'utf8' });
+  expect(result).toMatchObject({ status: 0, stdout: expect.stringMatching(/^\n {2}sample: .* for \d+ s/) });
+});
 
 it('writes the page into the run folder, with its annotations', () => {
   expect(report('run', '--annotate', '3s=build <412>')).toMatchObject({
