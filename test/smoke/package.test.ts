@@ -82,8 +82,10 @@ const filesIn = (folder: string): string[] =>
 const sizeBytesOf = (folder: string): number => filesIn(folder).reduce((sum, path) => sum + statSync(path).size, 0);
 
 describe('npm', () => {
-  it('prints no warning', () => {
-    expect(installation.npmOutput.stderr).toBe('');
+  // npm lists `prepare` as an install script of every archive, although it never runs it there.
+  it('warns of nothing but the prepare script', () => {
+    const notice = /^npm warn (allow|install)-scripts(| 1 package has .*| +quilt-swarm@\S+ \(prepare: .*| Run .*)\n/gm;
+    expect(installation.npmOutput.stderr.replace(notice, '')).toBe('');
     expect(installation.npmOutput.stdout).not.toMatch(/warn/i);
   });
 
