@@ -6,7 +6,7 @@ import type { ErrorCount } from './stats-types.ts';
 
 type ErrorSample = Pick<ErrorCount, 'example' | 'fields'>;
 
-/** A sample without fields, from a node of an earlier release, sorts last. */
+/** A sample without fields sorts last. */
 const fieldsKey = ({ fields }: ErrorSample): string => (fields === undefined ? '~' : JSON.stringify(fields));
 
 const sortsFirst = (left: ErrorSample, right: ErrorSample): boolean =>

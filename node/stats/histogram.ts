@@ -4,9 +4,8 @@
 // pages of 256, because 2,000 dense series would take at least 190 MB per worker.
 //
 // Bytes, bits and ratios need a wider range. A value above the range, or between two thousandths, is counted a second
-// time in a layer with the same layout and a different scale (HdrHistogram's conversion ratio). A reader that supports
-// layers subtracts their counts from the ordinary ones. Release 0.1.0 ignores the layers and still reads the ordinary
-// counts.
+// time in a layer with the same layout and a different scale (HdrHistogram's conversion ratio). A reader subtracts
+// their counts from the ordinary ones.
 //
 // hdr-histogram-js itself is too slow (measured on a 2 GHz x86 with 300 values per histogram): recording takes 45 ns
 // against 12 ns here, and decoding and adding takes 28 us against 3.2 us including validation. A coordinator that

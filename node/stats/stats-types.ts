@@ -227,7 +227,7 @@ export interface ErrorCount {
   readonly count: number;
   /** One sample message, at most 200 characters. */
   readonly example: string;
-  /** Structured fields of the same sample. Absent in generator errors and in data from earlier releases. */
+  /** Structured fields of the same sample. Absent if the client reported none. */
   readonly fields?: ErrorFields;
 }
 

@@ -2,7 +2,7 @@
 // checks every type, range and limit, and returns a problem instead of throwing. Histogram bytes are validated once and
 // passed through, so later merges can trust them.
 //
-// Two layouts keep older releases working, because they reject longer histograms and rows. A histogram's extra layers
+// Stored windows have this form too, so it extends by rows instead of longer ones. A histogram's extra layers
 // follow it as separate trend rows of a metric that is never shown, and an error's fields follow it as a second error
 // row with a count of zero.
 
@@ -72,7 +72,7 @@ const loadRow = (load: GroupLoad): unknown[] => [
   load.claims,
 ];
 
-/** Prefix of a fields row. It sorts after the example, so a release that merges both rows keeps the example. */
+/** Prefix of a fields row, which tells it from an example. */
 const fieldsMarker = (example: string): string => (example < '\x7f' ? '\x7f' : '\uffff');
 
 function errorRows({ side, group, cause, count, example, fields }: ErrorCount): unknown[][] {

@@ -52,7 +52,6 @@ const http = (url: string, request: object = {}, behavior: object = {}): Promise
   firstError('http', { think: '50ms', requests: [{ name: 'home', url, ...request }], ...behavior });
 const whep = (address: string): Promise<ErrorCount> =>
   firstError('webrtc', { whep: { url: `http://${address}/whep` }, subscribe: { only: 'audio' } });
-const diagnosisOf = (error: ErrorCount) => diagnoseError({ ...error, example: 'reworded' });
 
 describe('the diagnosis', () => {
   it.each<[string, (address: string) => Promise<ErrorCount>]>([
@@ -65,14 +64,14 @@ describe('the diagnosis', () => {
     const address = `127.0.0.1:${await freePort()}`;
     const error = await run(address);
     expect(error.fields).toMatchObject({ code: 'ECONNREFUSED' });
-    expect(diagnosisOf(error)).toMatchObject({ text: 'connection refused', address, isNoResponse: true });
+    expect(diagnoseError(error)).toMatchObject({ text: 'connection refused', address, isNoResponse: true });
   });
 
   it('of a hung HTTP server names the request', async () => {
     const address = await serve(() => {});
     const error = await http(`http://${address}/`, { timeout: '1s' });
     expect(error.fields).toMatchObject({ request: 'home' });
-    expect(diagnosisOf(error)).toMatchObject({
+    expect(diagnoseError(error)).toMatchObject({
       text: 'request timed out',
       address,
       unresponsiveHint: expect.stringContaining('hung'),
@@ -80,7 +79,7 @@ describe('the diagnosis', () => {
   });
 
   it('distinguishes a port without TLS from a certificate problem', async () => {
-    const diagnosis = diagnosisOf(await http(`https://${await respondWith(200, '')}/`));
+    const diagnosis = diagnoseError(await http(`https://${await respondWith(200, '')}/`));
     expect(diagnosis.text).toMatch(/^the port does not use TLS \(.+\)$/);
   });
 
@@ -90,14 +89,17 @@ describe('the diagnosis', () => {
     onTestFinished(() => void socket.close());
     const address = `127.0.0.1:${socket.address().port}`;
     const error = await firstError('h323', { server: `h323:${address}`, call: 'echo', register: {}, timeouts: { ras: '100ms' } });
-    expect(diagnosisOf(error)).toMatchObject({ address, hint: expect.stringContaining('UDP') });
+    expect(diagnoseError(error)).toMatchObject({ address, hint: expect.stringContaining('UDP') });
   });
 
   it('of a 404 suggests the WHEP path only for a WebRTC offer', async () => {
     const address = await respondWith(404, 'no such stream');
     const error = await whep(address);
-    expect([error.example, diagnosisOf(error).hint]).toEqual(['offer returned 404: no such stream', expect.stringContaining('/NAME/whep')]);
-    expect(diagnosisOf(await http(`http://${address}/`, { name: 'offer' })).hint).not.toContain('whep');
+    expect([error.example, diagnoseError(error).hint]).toEqual([
+      'offer returned 404: no such stream',
+      expect.stringContaining('/NAME/whep'),
+    ]);
+    expect(diagnoseError(await http(`http://${address}/`, { name: 'offer' })).hint).not.toContain('whep');
   });
 });
 
@@ -108,7 +110,7 @@ describe.each([
   it('reports a handshake without a response', async () => {
     const address = await listen(createServer().on('upgrade', () => {}));
     const error = await firstError('websocket', { url: `ws://${address}/`, connectTimeout: '1s', ...client });
-    expect(diagnosisOf(error)).toMatchObject({ text: 'no response to the WebSocket handshake', address });
+    expect(diagnoseError(error)).toMatchObject({ text: 'no response to the WebSocket handshake', address });
   });
 
   it.each<[string, RequestListener, string]>([
@@ -125,7 +127,7 @@ describe.each([
   ])('shows a rejected handshake whose body arrives %s', async (_when, listener, body) => {
     const error = await firstError('websocket', { url: `ws://${await serve(listener)}/?token=s3cr3t-value`, ...client });
     expect(error.example).toBe(`the WebSocket handshake returned 400${body}`);
-    expect(diagnosisOf(error).hint).toContain('protocol: socket.io');
+    expect(diagnoseError(error).hint).toContain('protocol: socket.io');
   });
 
   it('reports what arrived instead of the welcome message', async () => {

@@ -41,7 +41,7 @@ export async function openNodeStore(dataFolder: string, swarmId: string, codec: 
   const store = await open();
   if (!store.ok) return store;
   const idPath = join(dataFolder, 'swarm-id');
-  // Earlier releases wrote no ID, but every node that has run has an incarnation file.
+  // A folder without an ID is new, unless its incarnation file shows that a node has run in it.
   const isSameSwarm = existsSync(idPath) ? readFileSync(idPath, 'utf8') === swarmId : !existsSync(join(dataFolder, 'incarnation'));
   if (!isSameSwarm) {
     // A node that was killed left its bundle.

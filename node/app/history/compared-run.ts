@@ -22,7 +22,6 @@ import {
   sourceSeriesOf,
 } from '../../results/judge/compare/server-series.ts';
 import { isAfterWarmUp } from '../../results/measure/aggregate.ts';
-import { summarizeRequests } from '../../results/measure/sections/request-rows.ts';
 import { windowCountOf } from '../../results/measure/sections/run.ts';
 import { mergeWithSaved } from '../../results/measure/sources/shared/saved-readings.ts';
 import { partAfterWarmUp } from '../../results/measure/warm-up.ts';
@@ -36,6 +35,7 @@ import type { Sources } from '../report/sources.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
 import { hasSameMeasurements } from '../report/stored-result.ts';
 import { findInvalidSummaryField } from '../report/summary-validation.ts';
+import { upgradeSummary } from '../report/upgrade.ts';
 import { type BaselineStore, noSuchBaseline } from './baseline-store.ts';
 
 export const LATEST_RUN = join('runs', 'latest');
@@ -102,7 +102,7 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
       hint: 'regenerate it from its run folder',
     });
   const measured = { profile: profileSchema.safeParse(profile).data ?? null, servers: storedServersOf(ofRun, servers) };
-  return ok({ label, summary: ofRun, ...measured, ...(onTime && { onTime }) });
+  return ok({ label, summary: upgradeSummary(ofRun), ...measured, ...(onTime && { onTime }) });
 }
 
 /**
@@ -142,14 +142,10 @@ async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<R
   const opened = await openRun(location, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
   const { aggregate, t0SwarmMs, watched } = opened.value;
-  const reported = withoutCommandResult(opened.value.summary);
+  const summary = withoutCommandResult(opened.value.summary);
   // Other windows than the summary covers would give confidence intervals that do not match the values shown.
-  if (windowCountOf(aggregate) !== reported.integrity.windows)
-    return ok({ label: location, summary: reported, profile: null, servers: storedServersOf(reported) });
-  // Runs of the first release have no per-request table, but it can be rebuilt from their windows.
-  const typesOfRun = types.filter(({ type }) => opened.value.types.some((used) => used.type === type));
-  const requests = reported.requests ?? summarizeRequests(aggregate, typesOfRun, reported.run.durationMs);
-  const summary = requests === null ? reported : { ...reported, requests };
+  if (windowCountOf(aggregate) !== summary.integrity.windows)
+    return ok({ label: location, summary, profile: null, servers: storedServersOf(summary) });
   const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
   const measured = summary.warmUp && partAfterWarmUp(aggregate, summary.warmUp.durationMs, summary.run.durationMs);
   const profile = profiler.finish(summary, t0SwarmMs);

@@ -23,6 +23,7 @@ import type { OpenFlags } from '../report/open-run.ts';
 import { secretsOf } from '../report/reproduction.ts';
 import { readJson } from '../report/run-metadata.ts';
 import { isSource, isStoreAddress } from '../report/stored-report.ts';
+import { upgradeSummary } from '../report/upgrade.ts';
 import { storedServersOf } from './compared-run.ts';
 
 type PastRun = FoundRun | UnreadRun;
@@ -38,7 +39,7 @@ const NO_SUMMARY = 'it has no summary: it is still running or was killed';
  */
 function readSummary(path: string): Summary | null {
   try {
-    const summary = withoutCommandResult(JSON.parse(readFileSync(path, 'utf8')) as Summary);
+    const summary = upgradeSummary(withoutCommandResult(JSON.parse(readFileSync(path, 'utf8')) as Summary));
     const { run, verdict, summaryVersion } = summary;
     readingsOf(summary);
     planWarning(summary, summary);

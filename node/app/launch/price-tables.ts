@@ -1,6 +1,5 @@
 // The prices that commands use: the bundled tables, overlaid with the per-user cache that `quilt-swarm prices
-// --refresh` writes. The cache of release 0.1, .quilt/prices.json in the working folder, is also read where nothing
-// newer exists.
+// --refresh` writes.
 //
 // Spot prices expire after a week, after which estimates use the on-demand price as an upper bound. Other prices are
 // stable for years and are kept until a build has newer ones.
@@ -40,8 +39,8 @@ interface PriceCache {
   readonly lists: readonly CachedPriceList[];
 }
 
-/** An unreadable file is treated as empty, because it is only a cache. */
-function readCache(path: string): PriceCache {
+/** Omits the spot prices that have expired. An unreadable file is treated as empty, because it is only a cache. */
+export function readPriceCache(path = pricesFile()): PriceCache {
   try {
     const { spot, lists } = fileSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
     return { spot: spot.filter(({ readWallMs }) => wallNowMs() - readWallMs < SPOT_TTL_MS), lists };
@@ -49,21 +48,6 @@ function readCache(path: string): PriceCache {
     return { spot: [], lists: [] };
   }
 }
-
-/** Newer entries win. */
-function mergeCaches(...all: readonly PriceCache[]): PriceCache {
-  const regionKeyOf = ({ cloud, region }: CachedPriceList | SpotRow): string => `${cloud} ${region}`;
-  const spot = all.flatMap((each) => each.spot).sort((one, other) => one.readWallMs - other.readWallMs);
-  const lists = all.flatMap((each) => each.lists).sort((one, other) => (one.prices.asOf < other.prices.asOf ? -1 : 1));
-  return {
-    spot: [...new Map(spot.map((row) => [`${regionKeyOf(row)} ${row.machineType}`, row])).values()],
-    lists: [...new Map(lists.map((list) => [regionKeyOf(list), list])).values()],
-  };
-}
-
-/** Omits the spot prices that have expired. */
-export const readPriceCache = (paths: readonly string[] = [WORKING_FOLDER_CACHE, pricesFile()]): PriceCache =>
-  mergeCaches(...paths.map(readCache));
 
 function writeCache(path: string, cache: PriceCache): void {
   mkdirSync(dirname(path), { recursive: true });
@@ -73,14 +57,14 @@ function writeCache(path: string, cache: PriceCache): void {
 /** Replaces the cached spot prices of the same instance types. */
 export function cacheSpotRows(rows: readonly SpotRow[], path = pricesFile()): void {
   const key = ({ cloud, region, machineType }: SpotRow): string => `${cloud} ${region} ${machineType}`;
-  const cache = readCache(path);
+  const cache = readPriceCache(path);
   const merged = new Map([...cache.spot, ...rows].map((row) => [key(row), row]));
   writeCache(path, { ...cache, spot: [...merged.values()] });
 }
 
 /** Replaces the cached list of the same region. */
 export function cachePriceList(list: CachedPriceList, path = pricesFile()): void {
-  const cache = readCache(path);
+  const cache = readPriceCache(path);
   const others = cache.lists.filter(({ cloud, region }) => cloud !== list.cloud || region !== list.region);
   writeCache(path, { ...cache, lists: [...others.slice(1 - LISTS_MAX), list] });
 }

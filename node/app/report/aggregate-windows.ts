@@ -55,7 +55,8 @@ function createGroupConsumer(
       aggregate.duplicates += group.length;
       return;
     }
-    for (const { node, window } of group) {
+    for (const { node, window: stored } of group) {
+      const window = facts.upgradeWindow?.(stored) ?? stored;
       addWindowToAggregate(aggregate, node, window);
       onWindow(node, collectWindowData(aggregation, node, window, facts.possible));
       openSeconds.add(Math.floor(window.startMs / 1000));

@@ -15,6 +15,7 @@ import { timesOf } from './rebuild-report.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { readJson } from './run-metadata.ts';
 import { examplesOf } from './stored-run.ts';
+import { upgradeSummary, upgradeTimeline } from './upgrade.ts';
 import { windowReadings } from './window-readings.ts';
 
 export async function analyzeAggregatedRun({ fold, facts, summary, secrets, folder }: AggregatedRun): Promise<Analysis> {
@@ -45,14 +46,16 @@ export interface FetchedReport {
  */
 export function readFetchedReport(folder: string, runFolder = folder): FetchedReport | null {
   const fetched = readJson<Analysis>(join(folder, RUN_FILES.fetchedAnalysis));
-  const summary = readJson<Summary>(join(folder, RUN_FILES.summary));
-  if (fetched?.analysisVersion !== 1 || summary === null) return null;
+  const stored = readJson<Summary>(join(folder, RUN_FILES.summary));
+  if (fetched?.analysisVersion !== 1 || stored === null) return null;
+  const summary = upgradeSummary(stored);
   const redact = createRunRedactor(summary, secretsOf(runFolder));
   const bundleHash = readJson<Manifest>(join(folder, RUN_FILES.manifest))?.bundleHash ?? null;
   return {
     summary,
     analysis: (sources = [], annotations = []) => ({
       ...fetched,
+      timeline: upgradeTimeline(fetched.timeline),
       ...exampleFieldsOf(examplesOf(runFolder)),
       summary: redactStrings(summary, redact),
       changes: fetched.changes.map((change) => ({ ...change, what: redact(change.what) })),

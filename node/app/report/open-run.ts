@@ -1,5 +1,5 @@
 // Opens a run for the analysis commands, from a run folder, an artifact store with one run, or STORE#RUN. In every case
-// the report is rebuilt from the windows.
+// its windows are read, and a result that it stored stands.
 
 import type { Result } from '../../base/errors.ts';
 import type { ArtifactFlags } from '../options/artifact-store.ts';

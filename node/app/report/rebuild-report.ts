@@ -20,7 +20,7 @@ import { type Aggregate, type AggregateInit, claimOwnerKey, hasWindow } from '..
 import { type LocationRules, labelSelectors, locationMetrics } from '../../results/measure/locations.ts';
 import { withArtifacts } from '../../results/measure/sections/artifacts.ts';
 import { targetAddresses } from '../../results/measure/sections/target-addresses.ts';
-import type { NodeFacts, SavedFacts, SummaryFacts } from '../../results/measure/summary-facts.ts';
+import { NOT_EVALUATED_MESSAGE, type NodeFacts, type SavedFacts, type SummaryFacts } from '../../results/measure/summary-facts.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { summarize } from '../../results/summarize.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
@@ -33,8 +33,9 @@ import { type LoggedMember, loggedMembersOf } from './logged-members.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts';
 import { readStartRecord } from './start-record.ts';
-import { storedResultOr } from './stored-result.ts';
+import { storedResultOr, summaryFlawOf } from './stored-result.ts';
 import { examplesOf } from './stored-run.ts';
+import { upgradeFacts, upgradeSummary, windowUpgradeOf } from './upgrade.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
   readonly examples: StoredExamples;
@@ -50,7 +51,8 @@ function regionRulesOf({ nodes, types, thresholds }: SummaryFacts): LocationRule
   return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric), selectors: () => selectors };
 }
 
-function rulesOf(known: SavedFacts | null): AggregateInit {
+function rulesOf(known: SavedFacts | null, types: SummaryFacts['types']): AggregateInit {
+  const metrics = types.flatMap((type) => type.metrics);
   const lost = new Set(known?.claimsLost ?? []);
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimOwnerKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
@@ -60,8 +62,8 @@ function rulesOf(known: SavedFacts | null): AggregateInit {
   return {
     isWinner,
     isScout,
-    metrics: () => known?.facts.types.flatMap(({ metrics }) => metrics) ?? [],
-    types: () => known?.facts.types,
+    metrics: () => metrics,
+    types: () => types,
     stages: () => (t0SwarmMs === null || stages === undefined ? undefined : { t0SwarmMs, groups: stages }),
     warmUpEndMs,
     ...(known === null ? {} : { selectors: () => known.facts.thresholds, places: regionRulesOf(known.facts) }),
@@ -94,14 +96,6 @@ function readLoadStartMs(folder: string): number | null {
   // The line may have been truncated when its writer was killed.
   return orNull(() => (JSON.parse(decision ?? '') as { body: { atSwarmMs?: number } }).body.atSwarmMs) ?? null;
 }
-
-/** End message of a run whose coordinator was lost before it evaluated the run. */
-export const NOT_EVALUATED_MESSAGE = 'this run was never evaluated: its thresholds and planned load are unknown';
-/** The same message in summaries that releases d10c96f and 2615698b stored. */
-const RELEASED_NOT_EVALUATED_MESSAGE = 'nobody judged this run: thresholds and planned load are unknown here';
-
-export const isNotEvaluatedMessage = (endMessage: string): boolean =>
-  endMessage === NOT_EVALUATED_MESSAGE || endMessage === RELEASED_NOT_EVALUATED_MESSAGE;
 
 function partialNodes({ nodes }: Aggregate, injections: readonly Injection[], members: ReadonlyMap<string, LoggedMember>): NodeFacts[] {
   const hosts = new Map(injections.flatMap((injection) => injection.hosts.map((host) => [host.node, host])));
@@ -185,14 +179,16 @@ export function timesOf(
 }
 
 /** Reads a folder's run metadata and manifest. */
-export function readFacts(folder: string): RunMetadata & { manifest: Manifest | null; terms: AggregationFacts } {
+export async function readFacts(folder: string): Promise<RunMetadata & { manifest: Manifest | null; terms: AggregationFacts }> {
   const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
-  const metadata = selectRunMetadata(folder, manifest?.runId);
-  const { known } = metadata;
-  return { ...metadata, manifest, terms: { rules: rulesOf(known), ...membersAndTimeOf(folder, known?.facts, manifest) } };
+  const { known: stored, ...metadata } = selectRunMetadata(folder, manifest?.runId);
+  const known = stored && { ...stored, facts: await upgradeFacts(stored.facts, installedTypes) };
+  const rules = rulesOf(known, known?.facts.types ?? (await installedTypes()));
+  const upgradeWindow = known === null ? undefined : windowUpgradeOf(known.facts);
+  return { ...metadata, known, manifest, terms: { rules, upgradeWindow, ...membersAndTimeOf(folder, known?.facts, manifest) } };
 }
 
-/** Rebuilds the summary of a run folder from its windows. */
+/** Returns the summary of a run folder with the aggregate of its windows. */
 export async function rebuildReport(folder: string, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
   if (existsSync(join(folder, RUN_FILES.fetchedAnalysis)))
     return fail({
@@ -200,7 +196,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
       message: `${folder} contains the report of a run, but not its windows`,
       hint: WINDOWS_ABSENT_HINT,
     });
-  const { known, factsFolder, written, factsFlaw, copies, manifest, terms } = readFacts(folder);
+  const { known, factsFolder, written, factsFlaw, copies, manifest, terms } = await readFacts(folder);
   if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
@@ -208,13 +204,12 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
       hint: `specify a run folder, which contains ${RUN_FILES.windows}; for a seed, it is report/ in the data folder`,
     });
   }
-  const types = known?.facts.types ?? (await installedTypes());
-  const aggregated = await aggregateRun(folder, { ...terms, rules: { ...terms.rules, types: () => types } }, options, copies);
+  const aggregated = await aggregateRun(folder, terms, options, copies);
   const { aggregate, flaws, details, watched, windowsResumed } = aggregated;
   const facts = known === null ? await partialFacts(folder, manifest, aggregated) : withRecoveredNodes(known.facts, aggregate);
   const folders = factsFolder === undefined ? [folder] : [folder, factsFolder];
   const summarized = written ?? storedResultOr(summarize(aggregate, facts, hasClockProblems(flaws)), ...folders);
-  const withLogs = withServerLogs(summarized, serverLogIndexIn(folder).logs);
+  const withLogs = withServerLogs(upgradeSummary(summarized), serverLogIndexIn(folder).logs);
   const evaluated = known?.artifacts === undefined ? withLogs : withArtifacts(withLogs, known.artifacts);
   const summary = factsFlaw === null ? evaluated : { ...evaluated, files: [{ what: 'run folder', path: folder }] };
   const secrets = secretsOf(folder);
@@ -225,7 +220,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
     details,
     watched,
     windowsResumed,
-    factsFlaw,
+    factsFlaw: factsFlaw ?? summaryFlawOf(folder),
     ...timesOf(facts, summary, aggregated),
     facts,
     types: facts.types,

@@ -14,7 +14,7 @@ import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts'
 
 const HIDDEN = '...';
 const PUBLIC_FLAGS =
-  /^(-[nXm]|--(method|request|timeout|max-time|nodes|workers|users|viewers|meetings|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
+  /^(-[nXm]|--(method|request|timeout|max-time|nodes|workers|users|viewers|meetings|rate|for|on|mix|seed-on|spot-percent|machines-max|max-(cost|run-time)|on-(node|coordinator)-loss|scout))$/;
 const NAME_VALUE_FLAGS = /^(-e|--(variable(-file)?|tag|label|out))$/;
 const VALUELESS_FLAGS = /^(-k|--(reserve-addresses|insecure|reuse-connections))$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
@@ -64,7 +64,7 @@ function seedOf(folder: string): string | null {
   return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as set in the scenario' : '1, the default');
 }
 
-/** Returns the secret values that an earlier release recorded, whose workers did not redact them. `path` is a run folder or the summary in one. */
+/** Returns the secret values that a stored run spells out, so that they can be masked. `path` is a run folder or the summary in one. */
 export function secretsOf(path: string): string[] {
   const folder = statSync(path, { throwIfNoEntry: false })?.isFile() === true ? dirname(path) : path;
   const variables = readStartRecord(folder)?.variables ?? {};

@@ -9,8 +9,6 @@ import { type FactsJson, factsFromJson } from '../../results/measure/facts-json.
 import type { SavedFacts } from '../../results/measure/summary-facts.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { withRolesByName } from '../../stats/metrics/roles-by-name.ts';
-import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { nodeReportFolders } from './stored-run.ts';
 
 export interface RunMetadata {
@@ -31,10 +29,8 @@ export const readJson = <T>(path: string): T | null => orNull(() => JSON.parse(r
 function readSavedFacts(factsFolder: string): SavedFacts | null {
   const saved = readJson<FactsJson>(join(factsFolder, RUN_FILES.facts));
   if (saved?.factsVersion !== 1 || !Array.isArray(saved.facts?.nodes) || !Array.isArray(saved.facts.groups)) return null;
-  const { facts, ...rest } = factsFromJson(saved);
-  if (!Array.isArray(facts.types)) return null;
-  const types = facts.types.map((type: TypeMetrics) => ({ ...type, metrics: type.metrics.map(withRolesByName) }));
-  return { ...rest, facts: { ...facts, types } };
+  const known = factsFromJson(saved);
+  return Array.isArray(known.facts.types) ? known : null;
 }
 
 const isFromSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.soleReporter === undefined;

@@ -40,7 +40,7 @@ async function rebuildLostRun(folder: string): Promise<Results | null> {
   return results.ok ? results.value : null;
 }
 
-/** Earlier releases recorded request names and errors with their secrets. */
+/** Stored request names and errors may contain secrets. */
 const withoutSecrets = <T>(folder: string, { summary }: RunReport, data: T): T =>
   redactStrings(data, createRunRedactor(summary, secretsOf(folder)));
 

@@ -25,6 +25,7 @@ import { gapOf } from '../../results/measure/sources/shared/reading-builder.ts';
 import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../results/measure/sources/shared/saved-readings.ts';
 import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../results/measure/sources/shared/source-config.ts';
 import { sourceOfPlugin } from '../../results/measure/sources/shared/source-plugin.ts';
+import { NOT_EVALUATED_MESSAGE } from '../../results/measure/summary-facts.ts';
 import type { MetricSourceData } from '../../results/schemas/analysis-types.ts';
 import type { RunSummary, Summary } from '../../results/schemas/summary-types.ts';
 import { loadMetricSources } from '../../runtime/registry/metric-registry.ts';
@@ -33,7 +34,6 @@ import { formatClock } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { SourceFlags } from '../options/source-flags.ts';
 import { importPlugin } from '../plugins/import-plugin.ts';
-import { isNotEvaluatedMessage } from './rebuild-report.ts';
 import { windowReadings } from './window-readings.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;
@@ -103,7 +103,7 @@ async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, ch
   if (startedWallMs === null || durationMs <= 0)
     return { source: sourceTitleOf(chosen), series: [], markers: [], missing: [gapOf('not queried: the run has no known start')] };
   const reading = await pullSource(chosen, { fromMs: startedWallMs, toMs: startedWallMs + durationMs }, components);
-  if (!isNotEvaluatedMessage(endMessage)) return reading;
+  if (endMessage !== NOT_EVALUATED_MESSAGE) return reading;
   const caveat = gapOf('its times count from when the run was submitted: add the delay until the load started to clockAhead');
   return { ...reading, missing: [...reading.missing, caveat] };
 }

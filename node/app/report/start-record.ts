@@ -1,6 +1,6 @@
 // Records how a run was started, so that it can be repeated: the command, the scenario and all arguments. Values that a
 // form can show are also stored as fields, including those from the environment (QUILT_NODES). The values of secrets are
-// left out, because the file is shared with the run folder and the artifact store. Earlier releases stored them.
+// left out, because the file is shared with the run folder and the artifact store.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { createRunFolder, dropRunFolder, isIncompleteRunFolder, RUN_FILES } from
 import { isCurlWord } from '../../scenario/import/curl-options.ts';
 import { maskArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
+import { upgradeWords } from './upgrade.ts';
 
 const text = z.string();
 const startRecordSchema = z.strictObject({
@@ -112,9 +113,11 @@ export function startRunFolder(
   }
 }
 
-/** Returns null for an older run or an invalid file. */
-export const readStartRecord = (folder: string): StartRecord | null =>
-  orNull(() => startRecordSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8'))));
+/** Returns null if the file is missing or invalid. */
+export function readStartRecord(folder: string): StartRecord | null {
+  const record = orNull(() => startRecordSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8'))));
+  return record && { ...record, words: upgradeWords(record.words) };
+}
 
 /** Flags that affect only presentation or prompts. */
 const PRESENTATION_FLAGS = new Set(['-q', '--quiet', '--json', '--no-color', '--console', '--yes']);
@@ -135,7 +138,7 @@ function splitAtCurl(words: readonly string[]): readonly [own: readonly string[]
 }
 
 const FORM_FLAGS =
-  /^(-e|--variable|--env|-n|--nodes|--users|--viewers|--meetings|--rate|--for|--tag|--on|--mix|--spot-percent|--spot-share|--host|--max-cost)(=|$)/;
+  /^(-e|--variable|--env|-n|--nodes|--users|--viewers|--meetings|--rate|--for|--tag|--on|--mix|--spot-percent|--host|--max-cost)(=|$)/;
 const FORM_FLAGS_JOINED = /^-[en]./;
 
 /** Returns the arguments for which Catapult's form has no field. */

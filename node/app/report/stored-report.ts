@@ -13,6 +13,7 @@ import { completeGroups } from '../../core/delivery/window-groups.ts';
 import { type Aggregate, hasWindow } from '../../results/measure/aggregate.ts';
 import { withArtifacts } from '../../results/measure/sections/artifacts.ts';
 import type { NodeFacts, SavedFacts } from '../../results/measure/summary-facts.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
 import { type FetchedFile, type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/storage/artifacts/fetch-run.ts';
 import { withTempFolder } from '../../results/storage/artifacts/files.ts';
 import { artifactsSummary } from '../../results/storage/artifacts/manifest.ts';
@@ -27,6 +28,8 @@ import { type ArtifactFlags, openConfiguredStore } from '../options/artifact-sto
 import { type AggregateRunOptions, resumeFetched } from './aggregate-run.ts';
 import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.ts';
 import { readJson } from './run-metadata.ts';
+import { ISOLATED_END_REASONS } from './stored-run.ts';
+import { upgradeSummary } from './upgrade.ts';
 import { withUploadedVerdict } from './uploaded-verdict.ts';
 
 export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
@@ -41,7 +44,7 @@ const isOwnWindows = isSource(OWN_WINDOWS);
 const isCheckpoint = isSource(RUN_FILES.checkpoint);
 const isFacts = isSource(RUN_FILES.facts);
 /** Files that are identical on every node that has them. */
-const COMMON_FILES = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario, RUN_FILES.serverLogIndex];
+const COMMON_FILES = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario, RUN_FILES.serverLogIndex, RUN_FILES.started];
 const isCommon = isSource(...COMMON_FILES);
 const isSummary = isSource(RUN_FILES.summary);
 const isInjections = isSource(RUN_FILES.injections);
@@ -101,7 +104,7 @@ async function rebuild({ store, runId, tempFolder, signal }: StoredRun, options:
   const folder = join(tempFolder, 'run');
   mkdirSync(folder);
   assembleFacts(folder, files);
-  const { known, terms } = readFacts(folder);
+  const { known, terms } = await readFacts(folder);
   const checkpoints = files.filter(({ source, isComplete }) => isCheckpoint(source) && isComplete);
   const [largestCheckpoint] = checkpoints.sort((left, right) => largestFirst(left.path, right.path));
   const before = largestCheckpoint && (await resumeFetched(largestCheckpoint.path, terms, options));
@@ -114,7 +117,7 @@ async function rebuild({ store, runId, tempFolder, signal }: StoredRun, options:
   if (!rebuilt.ok) return rebuilt;
   const decided = await withUploadedVerdict(rebuilt.value.summary, store, signal);
   if (!decided.ok) return decided;
-  const summary = decided.value;
+  const summary = upgradeSummary(decided.value);
   const names = new Map(summary.nodes.filter(({ isScout }) => isScout !== true).map(({ node, name }) => [node, name]));
   const audit = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
   if (!audit.ok) return audit;
@@ -132,7 +135,7 @@ async function rebuild({ store, runId, tempFolder, signal }: StoredRun, options:
 }
 
 /** Returns the nodes whose examples are read. The committee is first, because it has those of the whole swarm. */
-function exampleNodesOf({ nodes }: RebuiltReport['summary']): string[] {
+function exampleNodesOf({ nodes }: Summary): string[] {
   const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
   return [...new Set([...committee, ...nodes])].slice(0, EXAMPLE_NODES_MAX).map(({ node }) => node);
 }
@@ -190,7 +193,8 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   // There are several if a coordinator was lost. The node that sealed the run names itself as coordinator, and wrote last.
   const authoritative = facts.findLast(({ node, path }) => readCoordinator(path) === node) ?? facts.at(-1);
   if (authoritative !== undefined) copyFileSync(authoritative.path, join(folder, RUN_FILES.facts));
-  const summary = files.findLast(({ source, node, isComplete }) => isSummary(source) && isComplete && node === authoritative?.node);
+  const summaries = files.filter(({ source, isComplete }) => isSummary(source) && isComplete);
+  const summary = summaries.findLast(({ node, path }) => (authoritative ? node === authoritative.node : isSwarmSummary(path)));
   if (summary !== undefined) copyFileSync(summary.path, join(folder, RUN_FILES.summary));
   for (const name of COMMON_FILES) {
     const copy = files.findLast(({ source, isComplete }) => isSource(name)(source) && isComplete);
@@ -200,6 +204,11 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   const injections = files.filter(({ source, isComplete }) => isInjections(source) && isComplete).map(({ path }) => path);
   const [fullest] = injections.sort(largestFirst);
   if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.injections));
+}
+
+function isSwarmSummary(path: string): boolean {
+  const run = readJson<Partial<Summary>>(path)?.run;
+  return run !== undefined && run.madeAloneBy === undefined && !ISOLATED_END_REASONS.has(run.end);
 }
 
 /** An invalid file is ignored, and the report then uses the windows alone. */

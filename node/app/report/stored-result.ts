@@ -1,6 +1,7 @@
 // A stored result stands. The summary.json that a run wrote is its verdict and its figures, whatever today's rules and
 // methods would make of the same windows. The windows only add the measurements that it lacks, and never a judgment.
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
@@ -96,17 +97,23 @@ function isSuperseded({ run, integrity }: Summary, evaluated: Summary): boolean 
   return isProvisional && evaluated.integrity.windows > integrity.windows;
 }
 
-/** Returns null if the folder has no valid summary of this run. */
-export function readStoredSummary(folder: string, runId: string): Summary | null {
+/** Returns null if the folder has no valid summary. */
+function readStoredSummary(folder: string): Summary | null {
   const stored = readJson<Summary>(join(folder, RUN_FILES.summary));
   const isValid = stored?.summaryVersion === SUMMARY_VERSION && findInvalidSummaryField(stored) === null;
-  return isValid && stored.run.runId === runId && stored.integrity !== undefined ? stored : null;
+  return isValid && stored.integrity !== undefined ? stored : null;
 }
+
+/** Says so if the folder has a summary that cannot be read, because the verdict may then differ from the run's own. */
+export const summaryFlawOf = (folder: string): string | null =>
+  existsSync(join(folder, RUN_FILES.summary)) && readStoredSummary(folder) === null
+    ? `${RUN_FILES.summary} is damaged: the run is evaluated again from its windows`
+    : null;
 
 /** Returns the first result that stands in one of `folders`, or else `evaluated`, which today's rules made of the windows. */
 export function storedResultOr(evaluated: Summary, ...folders: string[]): Summary {
-  const candidates = folders.flatMap((folder) => readStoredSummary(folder, evaluated.run.runId) ?? []);
-  const stored = candidates.find((candidate) => !isSuperseded(candidate, evaluated));
+  const candidates = folders.flatMap((folder) => readStoredSummary(folder) ?? []);
+  const stored = candidates.find((candidate) => candidate.run.runId === evaluated.run.runId && !isSuperseded(candidate, evaluated));
   if (stored === undefined) return evaluated;
   if (!hasSameMeasurements(stored, evaluated)) return stored;
   const analysis = mayAddAnalysis(stored, evaluated) ? sectionsOf(evaluated, 'analysis') : {};

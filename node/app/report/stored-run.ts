@@ -16,6 +16,7 @@ import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { serverLogIndexIn, withServerLines } from '../../runtime/server-logs/log-index.ts';
 import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import type { StoredExamples } from '../../stats/examples/example-file.ts';
+import { upgradeSummary, upgradeTimeline } from './upgrade.ts';
 
 const REPORT_FOLDER = 'report';
 
@@ -36,8 +37,8 @@ const readJsonFile = <T>(location: string, name: string): T => JSON.parse(readFi
 export const ISOLATED_END_REASONS: ReadonlySet<EndReason> = new Set(['coordinator-lost', 'quorum-lost']);
 
 /**
- * Returns the name of the node that wrote this report alone, or null if it covers the whole swarm. Older reports do not
- * record this; in a node's folder, only the final coordinator's report covers the swarm.
+ * Returns the name of the node that wrote this report alone, or null if it covers the whole swarm. If the report does not
+ * say, then in a node's folder, only the final coordinator's report covers the swarm.
  */
 function loneAuthor(folder: string, location: string, { run, nodes }: Summary): string | null {
   if (run.madeAloneBy !== undefined) return run.madeAloneBy;
@@ -102,7 +103,7 @@ export function storedReport(folder: string): RunReport | null {
   const location = storedReportFolder(folder);
   if (location === null) return null;
   try {
-    const summary = readJsonFile<Summary>(location, RUN_FILES.summary);
+    const summary = upgradeSummary(readJsonFile<Summary>(location, RUN_FILES.summary));
     const text = readFileSync(join(location, RUN_FILES.summaryText), 'utf8');
     const author = loneAuthor(folder, location, summary);
     return { summary: author === null ? summary : markAsPartial(summary, author), text };
@@ -111,14 +112,14 @@ export function storedReport(folder: string): RunReport | null {
   }
 }
 
-/** `name` identifies the run in the problem. Older runs have no heat map. Fails with QUILT_NO_TIMELINE. */
+/** `name` identifies the run in the problem. The heat map is optional. Fails with QUILT_NO_TIMELINE. */
 export function storedTimeline(folder: string, name = folder): Result<LiveTimeline> {
   const location = storedReportFolder(folder, RUN_FILES.timeline);
   const hint = `the coordinator writes ${RUN_FILES.timeline} at the end of the run`;
   if (location === null) return fail({ code: 'QUILT_NO_TIMELINE', message: `${name} has no timeline`, hint });
   try {
     const heat = existsSync(join(location, RUN_FILES.heat)) ? readJsonFile<LiveTimeline['heat']>(location, RUN_FILES.heat) : [];
-    return ok({ timeline: readJsonFile<LiveTimeline['timeline']>(location, RUN_FILES.timeline), heat });
+    return ok({ timeline: upgradeTimeline(readJsonFile(location, RUN_FILES.timeline)), heat });
   } catch (error) {
     return fail({ code: 'QUILT_NO_TIMELINE', message: `cannot read the timeline of ${name}: ${(error as Error).message}`, hint });
   }

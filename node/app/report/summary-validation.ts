@@ -1,6 +1,6 @@
 // Validates the fields of a stored summary that a comparison uses. Baselines are merged and edited by hand, and a missing
 // or non-numeric value would make every comparison pass. This check is deliberately more lenient than `summarySchema`: it
-// ignores all other fields, so that summaries of other releases remain readable.
+// ignores all other fields, so that a stored summary stays readable when fields are added.
 
 import * as z from 'zod';
 import type { Infer } from '../../results/schemas/builders.ts';
@@ -47,8 +47,9 @@ const tables = {
   delivery: z.array(z.object({ group: text, stream: text, expectedMs: number, deliveredMs: number })).optional(),
 };
 const summary = z.object({
-  run: z.object({ scenario: text, tags, durationMs: number, startedWallMs: number.nullable() }),
+  run: z.object({ scenario: text, version: text, tags, durationMs: number, startedWallMs: number.nullable() }),
   verdict: z.object({ reasons: z.array(z.object({ code: text, level: text, message: text })) }),
+  errors: z.object({ causes: z.array(z.object({ cause: text, example: text })) }),
   load: z.object({ groups: z.array(z.object({ group: text })), total: z.object({ started: number, failed: number }) }),
   ...tables,
   warmUp: z.object({ durationMs: number, after: z.object({ durationMs: number, ...tables }).optional() }).optional(),

@@ -1,4 +1,4 @@
-// `quilt-swarm report [FOLDER|STORE]`: rebuilds a run's summary from the windows in its run folder (rebuild-report.ts)
+// `quilt-swarm report [FOLDER|STORE]`: opens the summary and the windows of a run in its folder (rebuild-report.ts)
 // or artifact store (stored-report.ts), and prints it as the run did. It also writes the analysis as an HTML page and
 // in formats for other tools (report-files.ts).
 
@@ -125,7 +125,7 @@ async function writeFiles(
 
 export function command(): Command {
   const cli = new Command('report')
-    .description('rebuild the summary of a run from its stored metrics, print it and write report.html')
+    .description('print the summary of a stored run and write report.html')
     .addArgument(
       new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
     )

@@ -148,7 +148,7 @@ async function rerunViewOf(
   const current = files.read(request.path);
   const checked = await preflight(root, files, request, record);
   const secrets = checked.ok ? checked.value.variables.secrets : findSecretsInText(current.ok ? current.value : '', request.variables);
-  // Earlier releases stored the text unmasked.
+  // The stored text may contain secrets.
   const isSame = current.ok && [null, current.value, maskScenario(current.value, secrets.values)].includes(text);
   const shownVariables = Object.entries(request.variables).filter(([name]) => !secrets.variables.includes(name));
   return {

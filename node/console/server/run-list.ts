@@ -4,16 +4,17 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { RUNS_FOLDER } from '../../app/control/control-client.ts';
-import { NOT_EVALUATED_MESSAGE } from '../../app/report/rebuild-report.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { reportOf, timelineOf } from '../../app/report/run-results.ts';
 import { readStartRecord, type StartRecord } from '../../app/report/start-record.ts';
 import { examplesOf, isRunInProgress, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
+import { upgradeSummary } from '../../app/report/upgrade.ts';
 import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
 import { capacityOf } from '../../results/explain/capacity/results.ts';
 import { leadingP95Ms } from '../../results/measure/sections/key-metrics.ts';
 import { createRunRedactor } from '../../results/measure/sections/secrets.ts';
+import { NOT_EVALUATED_MESSAGE } from '../../results/measure/summary-facts.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES, startOfFolder } from '../../runtime/run-folder.ts';
 import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
@@ -78,7 +79,7 @@ export function createRunList(root: string) {
         return fail({
           code: 'QUILT_NOT_KEPT',
           message: `the start arguments of run ${id} were not recorded`,
-          hint: 'earlier releases did not record them; start the scenario from the tab New test',
+          hint: 'start the scenario from the tab New test',
         });
       const path = join(folder, RUN_FILES.scenario);
       return ok({ record, text: existsSync(path) ? readFileSync(path, 'utf8') : null });
@@ -96,7 +97,7 @@ async function waitForCharts(folder: string): Promise<void> {
   }
 }
 
-/** The summaries of earlier releases may have a secret in a tag. */
+/** A stored summary may have a secret in a tag. */
 function tagsOf(summary: Summary, folder: string): Summary['run']['tags'] {
   const { tags } = summary.run;
   return Object.keys(tags).length === 0 ? tags : redactStrings(tags, createRunRedactor(summary, secretsOf(folder)));
@@ -126,7 +127,7 @@ function runRow(id: string, folder: string, record: StartRecord | null): RunRow 
     return lostRunFolder(folder) === null ? defaultRow : { ...defaultRow, ...lostVerdict };
   }
   try {
-    const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
+    const summary = upgradeSummary(JSON.parse(readFileSync(path, 'utf8')) as Summary);
     const { run, verdict, load } = summary;
     const sizing = sizingOf(folder);
     const { scenario, startedWallMs, durationMs } = run;

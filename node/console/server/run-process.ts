@@ -100,7 +100,7 @@ function spawnDetached(root: string, { verb, args, environment, command, variabl
 function recordedViewOf(folder: string, isRunning: boolean): StartedProcessView | null {
   const record = readStartRecord(folder);
   if (record === null) return null;
-  // The record of an earlier release has the secrets.
+  // A stored record may contain secrets.
   const command = shellJoin('quilt-swarm', ...maskArguments(rerunArgs(record), findSecretsInText('', record.variables)));
   const hasFailed = !isRunning && !hasRun(folder);
   return { verb: record.verb, command, isRunning, exitCode: null, run: basename(folder), said: [], hasFailed, isOfOthers: true };

@@ -46,7 +46,7 @@ const SECRET_BYTES = 18;
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-/** A guest has no role, so that an earlier release discards the stored grant instead of widening it to all runs. */
+/** A guest has a scope in place of a role. */
 interface Grant {
   readonly role?: ConsoleRole;
   readonly scope?: GuestScope;

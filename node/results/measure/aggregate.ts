@@ -151,7 +151,7 @@ export interface Aggregate {
   readonly groups: Map<string, GroupTotals>;
   readonly errors: Map<string, ErrorCount>;
   readonly nodeErrors: NodeErrors;
-  /** Absent until a window has counted attempts, which those of earlier releases do not. */
+  /** Absent until a window has counted attempts. */
   attempts?: Attempts;
   readonly timeline: Timeline;
   readonly places: LocationAggregates;

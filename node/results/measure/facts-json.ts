@@ -1,4 +1,4 @@
-// Translates between the field names of SummaryFacts and those that facts.json has had since the first release.
+// Translates between the field names of SummaryFacts and those of facts.json, as it is written and read.
 
 import type { GroupFacts, SavedFacts, SummaryFacts } from './summary-facts.ts';
 

@@ -23,7 +23,7 @@ export interface Note {
 
 export const ALL_KEYS = '*';
 
-/** A note as it appears in reports and pages, with `atMs` relative to T0. Runs of earlier releases have no `kind`. */
+/** A note as it appears in reports and pages, with `atMs` relative to T0. */
 export interface NoteRow {
   readonly atMs: number;
   readonly text: string;

@@ -1,6 +1,6 @@
 // Tracks the peak number of planned and active endpoints. A window samples each group's level once a second and misses
 // endpoints that start and end between two samples. Workers therefore also report the highest level within their
-// second, as the minimum and maximum of a gauge, which nodes of 0.1.0 ignore. These values are summed over the nodes
+// second, as the minimum and maximum of a gauge. These values are summed over the nodes
 // for each second. Sums only grow, so the peak does not depend on the order of the windows.
 
 import type { NodeId } from '../../core/messages.ts';

@@ -101,7 +101,7 @@ export const isRequestNamed = (rowName: string, request: string): boolean => row
 
 /**
  * Returns the causes of a request's errors in these points, the most frequent first. An error need not fail its request, as with a
- * failed check. Errors that name no request, and those in the windows of earlier releases, are missing.
+ * failed check. Errors that name no request are missing.
  */
 export function requestCauses(timeline: Timeline, { group, name }: TracedRequest, points: Points): { cause: string; count: number }[] {
   const traced = [...timeline.requestCauses.values()].filter((each) => each.group === group && isRequestNamed(name, each.request));

@@ -37,7 +37,7 @@ export interface GroupFacts {
   };
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
-  /** The requests that the scenario lists. Absent if code makes them, and in runs of older versions. */
+  /** The requests that the scenario lists. Absent if code makes them. */
   readonly requestNames?: readonly string[];
   /** The meetings that the planned peak occupies. Absent if the group joins none. */
   readonly meetings?: number;
@@ -60,7 +60,7 @@ export interface FaultReach {
 }
 
 export interface InjectionFacts extends Injection {
-  /** Absent in the runs of earlier revisions. */
+  /** Absent in a run that was never evaluated. */
   readonly reach?: FaultReach;
 }
 
@@ -81,14 +81,22 @@ export interface EventFacts extends Pick<Note, 'level' | 'text'>, Partial<Pick<N
   readonly atSwarmMs: number;
 }
 
+/** End message of a run whose coordinator was lost before it evaluated the run. */
+export const NOT_EVALUATED_MESSAGE = 'this run was never evaluated: its thresholds and planned load are unknown';
+
+/** What the rules need and a run's windows may lack: the delivery of streams, and the generator's part of each latency. */
+export type UnrecordedEvidence = 'delivery-account' | 'generator-delay';
+
 export interface SummaryFacts extends CommandSettings {
   readonly runId: string;
   readonly scenario: string;
-  /** host:port of the targets, with secrets masked. Absent in runs of older versions. */
+  /** host:port of the targets, with secrets masked. */
   readonly targets?: readonly string[];
   readonly version: string;
-  /** See schemas/revision.ts. Absent up to release 0.3.0. */
+  /** See schemas/revision.ts. */
   readonly revision?: number;
+  /** The rules draw no conclusion from the absence of these. */
+  readonly unrecorded?: readonly UnrecordedEvidence[];
   /** The scenario was generated from the `options` of a script. */
   readonly isScript?: true;
   readonly planHash: string;
@@ -108,7 +116,6 @@ export interface SummaryFacts extends CommandSettings {
   readonly stopCondition?: StopBreach;
   readonly onNodeLoss: NodeLossPolicy;
   readonly groups: readonly GroupFacts[];
-  /** Absent in runs of older versions. */
   readonly stages?: readonly GroupStages[];
   readonly meetingsPlanned: number;
   readonly meetingsProvisioned: number;
@@ -149,9 +156,9 @@ export interface SummaryFacts extends CommandSettings {
   readonly hasMisjudgedClaims?: true;
   /** Replaces `soleReporter` if the report combines the windows of several such nodes, and lists their names. */
   readonly piecedFrom?: readonly string[];
-  /** Operators' scale commands, in time order. Absent in runs of older versions. */
+  /** Operators' scale commands, in time order. */
   readonly orders?: readonly ScaleCommand[];
-  /** Null means no limit. Absent in runs of older versions. */
+  /** Null means no limit. */
   readonly costUsdMax?: number | null;
   readonly files: readonly FileSummary[];
 }

@@ -1,21 +1,21 @@
-// The revision of a run's results says which verdict rules apply to it and what its metrics mean. It is stored with the
-// run, so that a later release neither changes its verdict nor compares it with values that were measured differently.
+// The revision of a run says what its metrics mean and what it recorded. Comparisons read it (judge/compare/meaning.ts), and so
+// does the upgrade of stored runs (app/report/upgrade.ts). A change of a verdict rule needs none, because a stored result stands.
 
 export const REVISION = {
   first: 1,
-  /** Release 0.3.0. */
+  /** Endpoints account for what the target delivered. */
   deliveryAccount: 2,
-  /** What the scenario declares outranks the built-in rules. */
+  /** Latency excludes name lookups, and late timeouts count as failures. */
   declarations: 3,
   /** Latency excludes the granularity of the generator's timers. */
   timerGranularity: 4,
-  /** The generator does not decide the result: neither its number of nodes, nor brief lateness that changed nothing. */
+  /** Gauges cover the whole swarm, and comparisons leave out the seconds in which the generator was late. */
   generatorIndependence: 5,
-  /** Default thresholds on one account judge the target. */
+  /** Metrics declare their roles, errors have fields, and failures with a 4xx status are counted apart. */
   defaultThresholds: 6,
   /** The latencies in target-latencies.ts exclude the generator's delay, and record their uncertainty. */
   targetLatency: 7,
-  /** A request counts in the stage in which it was due, and a lasting client error is a broken request. */
+  /** A request counts in the stage in which it was due. */
   correctedVerdicts: 8,
 } as const;
 

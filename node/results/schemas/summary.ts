@@ -53,7 +53,7 @@ const runSummarySchema = named(
       .describe('What the scenario was generated from. Absent for a YAML scenario, and in runs of earlier releases.')
       .optional(),
     version: text('Version of quilt-swarm.'),
-    revision: count('Revision of the verdict rules and of the meaning of the metrics. Absent up to release 0.3.0.').optional(),
+    revision: count('Revision of the meaning of the metrics. Absent up to release 0.3.0.').optional(),
     planHash: text('Hash of the plan. Equal plans have equal hashes if the version prefix, such as v2-, is the same.'),
     tags: labels('Tags given with --tag.'),
     startedWallMs: nullable(wallMs('T0, the start of the load. Null if the run never started.')),

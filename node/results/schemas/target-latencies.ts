@@ -1,8 +1,6 @@
 // Lists the latencies that hold only the time spent waiting for the target, apart from their recorded uncertainty. Any other
 // time, such as one that a script reads from its own clock, can include an unknown amount of generator delay.
 
-import { REVISION, revisionOf } from './revision.ts';
-
 const TYPES: readonly string[] = ['http', 'script', 'hls', 'websocket', 'viewer', 'sip'];
 
 const METRICS = [
@@ -19,5 +17,4 @@ const METRIC_PATTERN = new RegExp(`^(${METRICS.join('|')})$`);
 export const isTargetLatency = (metric: string): boolean => METRIC_PATTERN.test(metric);
 
 /** Other endpoint types record some of these metrics too, but with the generator's delay. */
-export const excludesGeneratorDelay = (run: Parameters<typeof revisionOf>[0], type: string): boolean =>
-  revisionOf(run) >= REVISION.targetLatency && TYPES.includes(type);
+export const hasTargetLatencies = (type: string): boolean => TYPES.includes(type);

@@ -149,8 +149,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: tableSharesOf(group).some(({ data }) => data.perIteration === undefined) ? new FailingRows(recorder) : null,
     mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,
-    // Only errors of earlier releases lack fields, and only their examples are parsed.
-    reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
+    reportTargetError: (cause, example, fields) => statistics.error('target', group.name, cause, example, fields),
     reportGeneratorError(cause, example) {
       statistics.error('generator', group.name, cause, example);
       init.onGeneratorError(cause);

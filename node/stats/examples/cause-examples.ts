@@ -10,7 +10,7 @@ export interface CauseExample {
   readonly request?: string | undefined;
   readonly exampleId: string;
   readonly exampleMessage: string;
-  /** When the error occurred. The runs of earlier releases did not store it. */
+  /** When the error occurred, if that was stored. */
   readonly atUnixMs?: number;
   readonly identifier?: Example['identifiers'][number];
   readonly culprit?: Required<Culprit>;

@@ -71,7 +71,7 @@ export interface Example {
   readonly startedAtUnixMs: number;
   /** When the reason occurred. */
   readonly atMs: number;
-  /** The same moment, counted from the start of the load. Releases up to 0.4.0 did not store it. */
+  /** The same moment, counted from the start of the load, if that was stored. */
   readonly sinceT0Ms?: number;
   readonly addresses: readonly SessionAddress[];
   /** The first one belongs to the request or call that the reason is about. */

@@ -1,6 +1,5 @@
-// The roles that metrics had by their names before declarations could state them. They apply where nothing declares a role:
-// in the runs and summaries of earlier releases, and for the metrics of scripts, programs and plug-ins. Stored runs must keep their
-// summary, so this table must not change. A new built-in metric declares its role instead.
+// The roles that metrics have by their names. They apply where nothing declares a role: in stored runs, and for the metrics of
+// scripts, programs and plug-ins. A new built-in metric declares its role instead.
 
 import type { MeasuredQuantity, MetricDeclaration, QualityAspect } from '../stats-types.ts';
 

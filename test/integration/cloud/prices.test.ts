@@ -79,25 +79,9 @@ describe('cached prices', () => {
     const path = join(folder, 'kept.json');
     cacheSpotRows([row, { ...row, machineType: 'c6i.large', readWallMs: 8.64e15 }], path);
     expect(JSON.parse(readFileSync(path, 'utf8')).spot.length).toBe(2);
-    expect(readPriceCache([path]).spot.map(({ machineType }) => machineType)).toEqual(['c6i.large']);
+    expect(readPriceCache(path).spot.map(({ machineType }) => machineType)).toEqual(['c6i.large']);
     writeFileSync(path, '{"spot": [1]}');
-    expect(readPriceCache([path]).spot).toEqual([]);
-  });
-
-  it('are found from any folder, including those that release 0.1 stored in one', () => {
-    const [user, old] = [join(folder, 'user.json'), join(folder, 'old.json')];
-    cacheSpotRows([{ ...row, spotUsdPerHour: 0.05, readWallMs: 8.64e15 }], user);
-    cacheSpotRows(
-      [
-        { ...row, readWallMs: 8.63e15 },
-        { ...row, machineType: 'c6i.large', readWallMs: 8.63e15 },
-      ],
-      old,
-    );
-    expect(readPriceCache([old, user]).spot.map(({ machineType, spotUsdPerHour }) => [machineType, spotUsdPerHour])).toEqual([
-      ['c7i.large', 0.05],
-      ['c6i.large', 0.03],
-    ]);
+    expect(readPriceCache(path).spot).toEqual([]);
   });
 
   it('change only the machine types that they belong to', () => {

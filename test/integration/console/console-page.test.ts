@@ -512,7 +512,14 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
     const [first, second] = summary.thresholds;
     if (first === undefined || second === undefined) throw new Error('the demo has two thresholds');
-    const cause = { side: 'target', group: 'callers', cause: 'connect-refused', count: 9, example: 'ECONNREFUSED 127.0.0.1:1' } as const;
+    const cause = {
+      side: 'target',
+      group: 'callers',
+      cause: 'connect-refused',
+      count: 9,
+      example: 'ECONNREFUSED',
+      fields: { address: '127.0.0.1:1' },
+    } as const;
     const { requests: _, ...rest } = summary;
     demo.send({
       type: 'report',

@@ -21,6 +21,10 @@ export interface DemoFeed {
 const vendors = ['aws', 'gce', 'hetzner', 'openstack'] as const;
 const regions = ['eu-central-1', 'europe-west3', 'fsn1', 'dus1'] as const;
 const SHARDS_PER_NODE = 3;
+const REQUEST_SERIES = [
+  { latency: 'http_req_duration', attempts: 'http_req_failed', failed: 'http_req_failed' },
+  { latency: 'sip_call_setup', failed: 'sip_call_failed' },
+];
 
 /** Returns the planned load as a fraction of the peak. */
 const loadFraction = (second: number, totalS: number): number => {
@@ -54,6 +58,7 @@ export function createDemoFeed(init: DemoInit): DemoFeed {
         isWhole,
         timeline: {
           timelineVersion: 1,
+          requests: REQUEST_SERIES,
           stepMs: 1000,
           atMs: seconds.map((second) => second * 1000),
           groups: allGroups.map(({ group }, index) => ({

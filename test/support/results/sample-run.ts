@@ -6,6 +6,7 @@ import { keyedRng } from '../../../node/base/rng.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
 import type { NodeFacts, SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
 import type { DashboardFacts } from '../../../node/results/present/live/dashboard-view.ts';
+import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import type { MetricDeclaration, TypeMetrics, Window } from '../../../node/stats/stats-types.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../node/stats/threshold-syntax.ts';
@@ -168,6 +169,7 @@ export function sampleFacts(changes: Partial<SummaryFacts> & { readonly limitMs?
     runId: '7f3a2c',
     scenario: 'demo',
     version: '0.1.0',
+    revision: CURRENT_REVISION,
     planHash: '0f'.repeat(32),
     tags: {},
     startedWallMs: T0_MS,

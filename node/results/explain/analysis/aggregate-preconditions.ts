@@ -15,6 +15,8 @@ export interface AggregationFacts {
   readonly members: ReadonlyMap<string, number>;
   /** The span of swarm time in which there can have been load. */
   readonly possible: AnalysisPeriod;
+  /** Applied to each stored window as it is read. */
+  readonly upgradeWindow?: ((window: Window) => Window) | undefined;
 }
 
 /** Null means that the result changed while the aggregate was built. */

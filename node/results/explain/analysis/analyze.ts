@@ -37,7 +37,7 @@ export interface AnalyzedRun extends RunForAnalysis {
   readonly examples?: StoredExamples;
   /** Values that the analysis must not show. */
   readonly secrets: readonly string[];
-  /** Used if the summary has no targets, as in runs of older versions. */
+  /** Used if the summary has no targets. */
   readonly targets?: readonly string[];
 }
 

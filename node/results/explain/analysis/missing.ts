@@ -54,7 +54,7 @@ export interface RunForAnalysis {
   readonly summary: Summary;
   readonly aggregate: Aggregate;
   readonly flaws: DataProblems;
-  /** Describes what is wrong with facts.json and what replaces it; null if the file is intact. */
+  /** Describes what is wrong with facts.json or summary.json, and what replaces it; null if both are intact. */
   readonly factsFlaw: string | null;
   readonly t0SwarmMs: number;
 }

@@ -6,7 +6,6 @@ import { TLS_CODES } from '../../../base/network-cause.ts';
 import { sum } from '../../../stats/numbers.ts';
 import type { ErrorCount } from '../../../stats/stats-types.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
-import { legacyErrorFields } from '../../measure/sections/legacy-error-fields.ts';
 
 /** The clauses of a hint are separated by semicolons. Someone without a scenario gets only those that name no scenario key. */
 interface DiagnosisText {
@@ -342,9 +341,9 @@ function responseDiagnosis(cause: string, { stage, request, code }: ErrorFields)
   return { text: cause.replaceAll('-', ' '), hint: null };
 }
 
-export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fields'>): ErrorDiagnosis {
+export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'fields'>): ErrorDiagnosis {
   const cause = error.cause.replace(/^register-/, '');
-  const fields = error.fields ?? legacyErrorFields(cause, error.example);
+  const { fields = {} } = error;
   const noResponse = noResponseDiagnosis(cause, fields);
   const { text, hint, unresponsiveHint = hint, urlHint = null } = noResponse ?? responseDiagnosis(cause, fields);
   // A status code proves that the address is right, and the example with the response body is more useful.

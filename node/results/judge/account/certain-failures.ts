@@ -12,7 +12,7 @@ import { seriesOf } from '../../measure/aggregate-query.ts';
 import { errorResponsesKey } from '../../measure/outcome-traces.ts';
 import type { SummaryFacts } from '../../measure/summary-facts.ts';
 import { limitsTargetLatency } from '../../measure/uncertainty.ts';
-import { excludesGeneratorDelay } from '../../schemas/target-latencies.ts';
+import { hasTargetLatencies } from '../../schemas/target-latencies.ts';
 import { allowedRate, type LossLimit } from './allowances.ts';
 import type { GroupAccount } from './group-account.ts';
 import type { Judge, Judgment } from './judge.ts';
@@ -28,7 +28,8 @@ export interface FailedRun {
 }
 
 const timesOnlyTarget = (facts: SummaryFacts, name: string | undefined): boolean =>
-  facts.groups.some(({ group, type }) => group === name && excludesGeneratorDelay(facts, type));
+  facts.unrecorded?.includes('generator-delay') !== true &&
+  facts.groups.some(({ group, type }) => group === name && hasTargetLatencies(type));
 
 /** Whether all samples of the threshold are latencies without the generator's delay. */
 export function isImmuneToLateness(aggregate: Aggregate, facts: SummaryFacts, threshold: Threshold): boolean {

@@ -1,7 +1,7 @@
 // Judges the target of a whole run, and turns the result into the reasons, notes and table rows of its summary.
 
 import { plannedFromCurve } from '../../../plan/planned-load.ts';
-import { type DefaultThreshold, defaultThresholdsOf } from '../../../stats/default-thresholds.ts';
+import { type DefaultThreshold, type DefaultThresholdName, defaultThresholdsOf } from '../../../stats/default-thresholds.ts';
 import { BUILTIN_METRICS } from '../../../stats/metrics/builtin-metrics.ts';
 import { CONVERSATION_STREAMS } from '../../../stats/metrics/meeting-metrics.ts';
 import { EVIDENCE } from '../../../stats/outage-evidence.ts';
@@ -103,6 +103,10 @@ function resultOf(threshold: DefaultThreshold, all: readonly Judgment[], facts: 
     : { ...measured, state: 'note', why: "the k6 script's thresholds decide" };
 }
 
+/** The default thresholds that read the delivery account. */
+const ON_STREAMS: readonly DefaultThresholdName[] = ['lost_sessions', 'downtime'];
+const NO_ACCOUNT = 'the run did not record what was delivered';
+
 export interface JudgedTarget {
   readonly findings: TargetFindings;
   /** The groups that were not judged, because of the generator's limits. */
@@ -114,6 +118,7 @@ export interface JudgedTarget {
 export function judgeTarget(aggregate: Aggregate, facts: SummaryFacts, found: RunVerdictFacts, faults: FaultsSummary | null): JudgedTarget {
   const judge = createJudge(aggregate, facts, found);
   const isCompleted = facts.end === 'completed';
+  const hasAccount = facts.unrecorded?.includes('delivery-account') !== true;
   const outageFrom = (swarmMs: number, failures: number) =>
     attributeOutage({ fromMs: Math.max(0, swarmMs - (facts.t0SwarmMs ?? 0)), toMs: null, failures }, faults);
   const ofGroups = judge.groups.map((group) => judge.judgeGroup(group));
@@ -150,7 +155,7 @@ export function judgeTarget(aggregate: Aggregate, facts: SummaryFacts, found: Ru
     unjudged: unjudgedText(judgments),
     allowedLosses: lostStreamsText(unbreached),
     degradedStreams: degradedStreamsText(unbreached),
-    remarks: [],
+    remarks: hasAccount ? [] : [`downtime and lost streams were not judged, because ${NO_ACCOUNT}`],
     declarations: adviceFor(
       judge,
       groups.flatMap(({ group, breaches }) => (breaches.some((breach) => isEnforced(breach, facts)) ? group : [])),
@@ -160,7 +165,11 @@ export function judgeTarget(aggregate: Aggregate, facts: SummaryFacts, found: Ru
   if (!isCompleted) return { findings, limitedGroups };
   const conversationStreams = CONVERSATION_STREAMS.filter((stream) => judgments.some(({ subject }) => subject.stream === stream));
   const thresholds = defaultThresholdsOf(facts.defaultThresholds, conversationStreams);
-  const results = thresholds.map((threshold) => resultOf(threshold, judgments, facts));
+  const results = thresholds.map((threshold): DefaultThresholdResult => {
+    const result = resultOf(threshold, judgments, facts);
+    const isUnknown = !hasAccount && result.state === 'pass' && ON_STREAMS.includes(threshold.name);
+    return isUnknown ? { ...result, state: 'note', why: `streams were not judged, because ${NO_ACCOUNT}` } : result;
+  });
   const why = `not judged for ${listed(limitedGroups)}, because of the generator's limits`;
   const withoutLimited = (result: DefaultThresholdResult): DefaultThresholdResult =>
     result.state === 'pass' ? { ...result, state: 'note', why } : result;

@@ -4,9 +4,10 @@
 
 import { formatMs, truncatedList } from '../../../stats/units.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import { excludesGeneratorDelay, isTargetLatency } from '../../schemas/target-latencies.ts';
+import { isTargetLatency } from '../../schemas/target-latencies.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import type { Quantity } from './meaning.ts';
+import { excludesGeneratorDelay } from './meaning.ts';
 import { LATENESS_KEY, type RunProfile, SINGLE_MOMENT, statisticKey } from './profile.ts';
 import type { StatisticEstimate } from './sampling-error.ts';
 

@@ -1,5 +1,5 @@
-// The delivery account of a run (stats/delivery-account.ts) as statistics that can be compared. Runs of earlier releases
-// have no account, and then no stream is compared.
+// The delivery account of a run (stats/delivery-account.ts) as statistics that can be compared. If a run has no
+// account, no stream is compared.
 
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';

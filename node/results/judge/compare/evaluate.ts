@@ -252,7 +252,7 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
 export const hasVanished = (samples: number, first: Summary, second: Summary): boolean =>
   planIdentityOf(first, second) === 'same' && samples >= VANISHED_SAMPLES_MIN;
 
-/** The table of requests has a limited length, and the first release had none. */
+/** The table of requests has a limited length. Its absence shows that there were no requests only if the run has a delivery account. */
 export const hasAllRequests = ({ requests, delivery }: Summary): boolean =>
   requests === undefined ? delivery !== undefined : requests.leftOut === 0;
 
@@ -369,10 +369,10 @@ export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   const streamResults = init.worseMax === null ? [] : evaluateStreams(init, init.worseMax);
   const requestResults = init.worseMax === null ? [] : evaluateRequests(init, init.worseMax);
   const hasCommon = streamResults.length > 0 || init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
-  const withoutTable = (['first', 'second'] as const).find((position) => init[position].requests === undefined);
+  const withoutTable = (['first', 'second'] as const).find((position) => !init[position].requests?.rows.length);
   if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0 && init[withoutTable].delivery === undefined)
     return budgetProblem(
-      `the ${withoutTable} run has no table of requests: it made no request, or its summary is from a release without that table`,
+      `the ${withoutTable} run has no table of requests: it made no request, or its summary lacks that table`,
       "give its run folder instead of its summary.json, or name a metric: --budget 'ep_join_duration: p(95)<+10%'",
     );
   if (init.worseMax !== null && !hasCommon)

@@ -7,7 +7,7 @@ import { sum } from '../../../stats/numbers.ts';
 import { truncatedList } from '../../../stats/units.ts';
 import { REVISION, revisionOf } from '../../schemas/revision.ts';
 import type { MetricValues, RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import { excludesGeneratorDelay } from '../../schemas/target-latencies.ts';
+import { hasTargetLatencies } from '../../schemas/target-latencies.ts';
 
 /** What a compared value measures. */
 export interface Quantity {
@@ -232,9 +232,18 @@ export function requestQuantity({ type, name }: RequestSummary, part: keyof type
   return { metric: part === 'latency' && !SELF_TIMED_TYPES.includes(type) ? OTHER_LATENCY : '', name, percentile };
 }
 
+/** Whether the first run's metrics have the same meaning as the second's, or an older one. */
+export const isMeaningNoNewer = (first: Summary, second: Summary): boolean => revisionOf(first.run) <= revisionOf(second.run);
+
+export const excludesGeneratorDelay = (run: Summary['run'], type: string): boolean =>
+  revisionOf(run) >= REVISION.targetLatency && hasTargetLatencies(type);
+
+/** Before this revision, a run's latencies stood for all its seconds, and its baseline holds no others. */
+export const hasOnTimeLatencies = ({ run }: Summary): boolean => revisionOf(run) >= REVISION.generatorIndependence;
+
 /** Returns why a value of these runs is not comparable, or null if it is. `isWorse` says that it regressed in the second. */
 export function changedMeaningOf(quantity: Quantity, first: Summary, second: Summary, isWorse = false): string | null {
-  const [older, newer] = revisionOf(first.run) <= revisionOf(second.run) ? [first, second] : [second, first];
+  const [older, newer] = isMeaningNoNewer(first, second) ? [first, second] : [second, first];
   const between = MEANING_CHANGES.filter(({ revision }) => revisionOf(older.run) < revision && revision <= revisionOf(newer.run));
   const relevant = between.filter(({ onlyImproves }) => !(onlyImproves && isWorse && second === newer));
   return relevant.find(({ metrics, affects }) => metrics.test(quantity.metric) && affects(quantity, older, newer))?.reason ?? null;

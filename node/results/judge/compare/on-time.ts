@@ -11,9 +11,9 @@ import { isHostSeries } from '../../measure/host-tracks.ts';
 import { requestName, requestRules } from '../../measure/request-tally.ts';
 import { metricValuesOf } from '../../measure/sections/metrics.ts';
 import { withoutWarmUp } from '../../measure/sections/warm-up.ts';
-import { REVISION, revisionOf } from '../../schemas/revision.ts';
 import type { MetricSummary, MetricValues, RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { delayMsOf, isBrieflyLate, isLateWindow, longestDelayMsOf } from './lateness.ts';
+import { hasOnTimeLatencies } from './meaning.ts';
 
 type TrendTotals = Extract<SeriesTotals, { kind: 'trend' }>;
 
@@ -79,9 +79,8 @@ export function addOnTimeSamples(
   }
 }
 
-/** Runs of earlier releases keep their results, and a tainted run allows no conclusion with or without its late seconds. */
-export const mayLeaveOutLateSeconds = ({ run, verdict }: Summary): boolean =>
-  revisionOf(run) >= REVISION.generatorIndependence && verdict.verdict !== 'tainted';
+/** A tainted run allows no conclusion with or without its late seconds. */
+export const mayLeaveOutLateSeconds = (summary: Summary): boolean => hasOnTimeLatencies(summary) && summary.verdict.verdict !== 'tainted';
 
 /** At the limit of series, some samples on time are missing, so the run is compared as it was recorded. */
 export const leavesOutLateSeconds = ({ series, lateSeconds }: OnTimeSamples, summary: Summary): boolean =>

@@ -13,7 +13,6 @@ import type { MetricUnit } from '../../../stats/stats-types.ts';
 import { formatElapsed } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
-import { revisionOf } from '../../schemas/revision.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { LATENESS } from '../../schemas/taint-causes.ts';
 import { confounderNotes, confounderOf } from './confounders.ts';
@@ -26,6 +25,7 @@ import {
   generatorDelayNotes,
   type IncomparableValue,
   incomparableNotes,
+  isMeaningNoNewer,
   type Quantity,
   requestQuantity,
 } from './meaning.ts';
@@ -305,7 +305,7 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   if (warmUps[0] !== warmUps[1]) notes.push(`the runs leave out different warm-ups: ${warmUps.join(' and ')}`);
   else if (first.summary.warmUp !== undefined) notes.push(`the warm-up, the first ${warmUps[0]} of each run, is left out`);
   notes.push(...[first, second].flatMap(lateSecondsNotes));
-  const older = revisionOf(first.summary.run) <= revisionOf(second.summary.run) ? first : second;
+  const older = isMeaningNoNewer(first.summary, second.summary) ? first : second;
   notes.push(...generatorDelayNotes([first.summary, second.summary], older.label));
   const withoutAccount = [first, second].filter(({ summary }) => summary.delivery === undefined);
   if (withoutAccount.length === 1) notes.push(`${withoutAccount[0]!.label} has no delivery account, so streams are not compared`);

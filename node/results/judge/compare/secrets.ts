@@ -75,7 +75,7 @@ function secretsOfTag(valuesByRun: readonly ReadonlySet<string>[], budgetValues:
 }
 
 /**
- * Finds the secrets that budgets and the runs of older releases spell out. A run does not store its secrets, but its
+ * Finds the secrets that budgets and stored runs spell out. A run does not store its secrets, but its
  * request `GET /rooms/...` shows where one is in `GET /rooms/k3y`, provided that it has no request of that name too.
  * The same holds for the values of every other tag.
  */

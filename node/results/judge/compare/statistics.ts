@@ -209,7 +209,7 @@ function fromWindows(
   if (aggregate === undefined) return undefined;
   const selected = selectMetric(aggregate, metric, tags, names);
   const values = metricValuesOf(selected, seconds * 1000);
-  // A masked value that selects nothing is not a zero, because the windows of an older release may spell out an unknown secret.
+  // A masked value that selects nothing is not a zero, because stored windows may spell out an unknown secret.
   if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
   if (selected?.kind !== 'trend' || aggregation.name === 'count') return estimateOf({ values, subject: metric }, aggregation, seconds);
   const onTime = onTimeAggregate ? selectMetric(onTimeAggregate, metric, tags, names) : isBrieflyLate(summary) ? null : selected;

@@ -45,18 +45,7 @@ const qualityMetrics = (types: readonly TypeQuality[]): KeyMetric[] =>
     )
     .slice(0, QUALITY_MAX);
 
-type RequestCounts = Pick<RequestSummary, 'count' | 'ratePerS' | 'failed' | 'judged' | 'p95'>;
-
-/** The first release stored no table by request, but its HTTP metrics have the same totals. */
-function httpCounts({ categories }: Summary): RequestCounts[] {
-  const metrics = categories.flatMap((category) => category.metrics);
-  const [sent, duration, failed] = ['http_reqs', 'http_req_duration', 'http_req_failed'].map(
-    (name) => metrics.find(({ metric }) => metric === name)?.values,
-  );
-  if (sent?.kind !== 'counter' || failed?.kind !== 'rate') return [];
-  const p95 = duration?.kind === 'trend' ? duration.p95 : null;
-  return [{ count: sent.sum, ratePerS: sent.ratePerS, failed: failed.pass, judged: failed.total, p95 }];
-}
+type RequestCounts = Pick<RequestSummary, 'name' | 'count' | 'ratePerS' | 'failed' | 'judged' | 'p95'>;
 
 /**
  * Returns the row that leads a run of only WebSocket groups: its round trips, or else its deliveries. The p95 of all its
@@ -76,14 +65,14 @@ function leadingRows(summary: Summary): readonly RequestCounts[] {
   const { requests } = summary;
   const sent = requests && sentPartOf(requests);
   if (sent === undefined && requests?.received !== undefined) return [];
-  return sent ? [sent] : (requests?.rows.filter(({ group }) => group === null) ?? httpCounts(summary));
+  return sent ? [sent] : (requests?.rows.filter(({ group }) => group === null) ?? []);
 }
 
 /** Returns the p95 latency of the key metrics as a number. Null if it was not measured. */
 export function leadingP95Ms(summary: Summary): number | null {
   const rows = leadingRows(summary);
   if (rows.length === 0) return endpointLatencies(summary)[0]?.p95 ?? null;
-  // Summaries of older versions have no total, and percentiles cannot be merged from the rows.
+  // Without a total, percentiles cannot be merged from the rows.
   const p95s = rows.flatMap(({ p95 }) => p95 ?? []);
   return messageRow(summary)?.p95 ?? (p95s.length === 0 ? null : Math.max(...p95s));
 }
@@ -94,7 +83,8 @@ function requestMetrics(summary: Summary): KeyMetric[] {
   const sum = (read: (row: RequestCounts) => number): number => rows.reduce((total, row) => total + read(row), 0);
   const failed = sum((row) => row.failed);
   const evaluated = sum((row) => row.judged ?? row.count);
-  const scope = summary.requests === undefined ? 'HTTP requests' : rows.length > 1 ? 'slowest request' : 'all requests';
+  // A total without rows says by its name which requests it covers.
+  const scope = summary.requests?.rows.length === 0 ? rows[0]!.name : rows.length > 1 ? 'slowest request' : 'all requests';
   const messages = messageRow(summary);
   const failureRate = {
     label: 'Failure rate',

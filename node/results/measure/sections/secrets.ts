@@ -1,5 +1,5 @@
 // Redacts data that leaves a run folder: pages, baselines and trends. Workers record redacted names and errors, so this
-// changes only the runs of releases that did not. Redaction also lets a request match across two runs that used different
+// changes only a stored run whose workers did not. Redaction also lets a request match across two runs that used different
 // keys.
 
 import { createRedactor, redactedNames, redactStrings } from '../../../base/redactor.ts';

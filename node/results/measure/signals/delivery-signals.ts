@@ -30,7 +30,7 @@ export function undeliveredSignal({ points, stepS }: Timeline, key: string, isMe
   return { rule: { worse: 'more', widthMin, widthFractionMin: 0.5, outlierWidths: 4 }, read };
 }
 
-/** Returns the names of the streams that a group expected. There are none in the runs of earlier releases. */
+/** Returns the names of the streams that a group expected. */
 export function streamsOf({ traces }: Timeline, group: string): string[] {
   const [prefix = '', suffix = ''] = deliveryKey('\0', group).split('\0');
   return [...traces]

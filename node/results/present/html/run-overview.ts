@@ -3,7 +3,6 @@
 // The sections on load and quality have the same charts in more detail.
 
 import { isConversationMetric, isMediaMetric } from '../../explain/analysis/quality.ts';
-import { RELEASED_REQUEST_SERIES } from '../../measure/request-series.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { loadTitle, metricLabel, type RampCurve, rampCurves, requestRates, type TimelineColumns } from '../view/chart-data.ts';
 import { plannedAtPoints } from '../view/point-time.ts';
@@ -39,7 +38,7 @@ export const combinedColumns = ({ timeline: { overall = [], metrics } }: ReportC
 const columnsOf = ({ timeline, summary }: ReportContext): TimelineColumns => ({
   ...timeline,
   untilMs: summary.run.durationMs,
-  requests: timeline.requests ?? RELEASED_REQUEST_SERIES,
+  requests: timeline.requests ?? [],
   load: (group, column) => timeline.groups.find((each) => each.group === group)?.[column],
   metric: (metric, group, column) => timeline.metrics.find((each) => each.metric === metric && each.group === group)?.[column],
   request: (type, name, column) => timeline.byRequest?.find((each) => each.type === type && each.name === name)?.[column],

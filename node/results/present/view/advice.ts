@@ -5,7 +5,6 @@ import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { diagnoseError, hintAfterReconnection, likelyJoinError } from '../../explain/errors/diagnosis.ts';
 import { TARGET_CODES } from '../../judge/facts.ts';
 import { endpointNoun } from '../../measure/endpoint-noun.ts';
-import { legacyReasonCause } from '../../measure/sections/legacy-error-fields.ts';
 import type { Finding } from '../../schemas/incidents.ts';
 import type { ErrorsSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
@@ -56,7 +55,7 @@ function reasonHint({ errors, run }: Summary, reason: VerdictReason): string | n
   const refusal = isUnexplained ? errors.causes.find(({ cause }) => cause === 'ice-not-admitted') : undefined;
   if (refusal !== undefined) return run.source === 'url' ? MEDIA_OF_URL : refusal.example;
   const deadWorker = isUnexplained && errors.causes.some(({ cause }) => cause === 'worker-died') ? 'worker-died' : undefined;
-  const cause = reason.cause ?? legacyReasonCause(reason) ?? deadWorker;
+  const cause = reason.cause ?? deadWorker;
   if (cause === 'capacity') return MORE_NODES_ADVICE;
   // More nodes do not help when none has the endpoint type or label that a group needs.
   if (cause === undefined || cause === 'constraints') return REASON_HINTS[reason.code] ?? null;

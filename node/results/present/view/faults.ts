@@ -47,7 +47,7 @@ const IMPACT_COLUMNS: readonly ColumnDefinition<InjectionSummary>[] = [
 ];
 
 /**
- * The runs of earlier releases have no counts of hits, and no column for them. If faults overlapped, a last column says
+ * A run without counts of hits has no column for them. If faults overlapped, a last column says
  * whose effects the figures of a row include.
  */
 export function impactTable(injections: readonly InjectionSummary[]): TableSection {

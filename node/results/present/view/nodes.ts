@@ -179,7 +179,7 @@ function locationMetricCell({ metrics }: LocationSummary, name: string): TableCe
 const nodeCountCell = ({ nodes, nodesLost }: LocationSummary): TableCell =>
   nodesLost === 0 ? { text: formatCount(nodes) } : { text: `${formatCount(nodes)} (${formatCount(nodesLost)} lost)`, tone: 'bad' };
 
-/** A summary has locations only if its nodes differ in provider or region. Summaries of older versions lack the field. */
+/** A summary has locations only if its nodes differ in provider or region. A stored summary may lack the field. */
 export function locationTable({ places = [] }: Summary): TableSection {
   const metrics = [...new Set(places.flatMap((location) => location.metrics.map(({ metric }) => metric)))];
   return {

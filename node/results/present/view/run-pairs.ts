@@ -15,7 +15,7 @@ const keyOf = ({ type, name }: RequestSummary): string => `${type}\u001f${name}`
 const namedRows = ({ requests }: Summary): RequestSummary[] =>
   rowsWithBlocks(requests).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
 
-/** Returns the pairs in the order of the second run. Summaries of older versions have no requests. */
+/** Returns the pairs in the order of the second run. */
 export function requestPairs(first: Summary, second: Summary): RequestPair[] {
   const before = new Map(namedRows(first).map((row) => [keyOf(row), row]));
   const after = new Map(namedRows(second).map((row) => [keyOf(row), row]));

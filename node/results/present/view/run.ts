@@ -176,7 +176,7 @@ export function artifactSection({ artifacts }: Summary): SectionContent {
   };
 }
 
-/** It is empty if no machine has a price. Summaries of the first release lack the field. */
+/** It is empty if no machine has a price. A stored summary may lack the field. */
 export function costSection({ spending }: Summary): SectionContent {
   if (!spending) return { title: 'Cost', note: '', blocks: [] };
   const limit = spending.limitUsd === null ? '' : ` of at most ${formatUsd(spending.limitUsd)}`;

@@ -17,7 +17,7 @@ export interface NodeFileList {
   readonly segments: readonly SealedSegment[];
   /** Bytes that the node had to drop, by source. */
   readonly lostBytes: Readonly<Record<string, number>>;
-  /** The number of files beyond the node's limit, which it did not collect. Absent in the lists of earlier releases. */
+  /** The number of files beyond the node's limit, which it did not collect. */
   readonly filesLeftOut?: number;
 }
 

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { hasRun, isRunInProgress, storedReport, storedReportFolder, storedTimeline } from '../../../../node/app/report/stored-run.ts';
+import { CURRENT_REVISION } from '../../../../node/results/schemas/revision.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -20,7 +21,7 @@ function write(subfolder: string, files: Readonly<Record<string, unknown>>): voi
     writeFileSync(join(folder, subfolder, name), typeof content === 'string' ? content : JSON.stringify(content));
 }
 const report = (scenario: string, run: object = {}, nodes: readonly object[] = []) => ({
-  'summary.json': { run: { scenario, ...run }, verdict: { reasons: [] }, nodes },
+  'summary.json': { run: { scenario, revision: CURRENT_REVISION, ...run }, verdict: { reasons: [] }, nodes },
   'summary.txt': 'text',
   'timeline.json': timeline,
 });
@@ -55,7 +56,7 @@ it("prefers the whole swarm's report to a single node's, wherever they are store
   expect(storedReport(folder)).toMatchObject({ summary: { run: { scenario: 'cut off', madeAloneBy: 'seed' } } });
   const coordinator = { name: 'two', isCoordinator: true };
   write('nodes/two/report', { ...report('whole', { end: 'completed' }, [coordinator]), 'windows.bin': 'x' });
-  expect(storedReport(folder)?.summary.run).toEqual({ scenario: 'whole', end: 'completed' });
+  expect(storedReport(folder)?.summary.run).toEqual({ scenario: 'whole', revision: CURRENT_REVISION, end: 'completed' });
   expect(storedReportFolder(folder, 'timeline.json')).toBe(join(folder, 'nodes', 'two', 'report'));
   write('nodes/two/report', report('lost', { end: 'quorum-lost' }, [coordinator]));
   expect(storedReport(folder)?.summary.run, 'a coordinator that lost quorum').toMatchObject({ scenario: 'cut off' });

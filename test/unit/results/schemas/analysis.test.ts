@@ -184,7 +184,7 @@ it.each([
   ['https://me:secret@shop.example/secret?key=secret --users 3', 'https://shop.example/... --users 3'],
   ['s.yaml --out influx=http://me:secret@db --password --secret', 's.yaml --out influx=... --password ...'],
   ['a.yaml --spot-percent 30 --max-run-time 5m', 'a.yaml --spot-percent 30 --max-run-time 5m'],
-  ['a.yaml --spot-share 30 --max-wall 5m', 'a.yaml --spot-share 30 --max-wall 5m'],
+  ['a.yaml --spot-share 30 --max-wall 5m', 'a.yaml --spot-percent 30 --max-run-time 5m'],
 ])('shows how to rerun %s without its secrets', (given, shown) => {
   const args = given.split(' ');
   writeStartRecord(folder, 'run', args[0]!, args, { nodes: 2 });

@@ -2,6 +2,7 @@
 // it expects TLS or rejects them because it expects Socket.IO, and a body without a method.
 
 import { expect, it } from 'vitest';
+import { errorFieldsOf } from '../../../../node/app/report/upgrade.ts';
 import { diagnoseError } from '../../../../node/results/explain/errors/diagnosis.ts';
 import { dashboardView } from '../../../../node/results/present/live/dashboard-view.ts';
 import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
@@ -21,16 +22,16 @@ it('no threshold is shown as failed while the swarm forms', () => {
 });
 
 it('a service that resets every connection gets a hint about TLS', () => {
-  expect(diagnoseError({ cause: 'reset', example: 'GET / at shop:443: read ECONNRESET' }).unresponsiveHint).toContain('https://');
+  expect(diagnoseError({ cause: 'reset', fields: { address: 'shop:443' } }).unresponsiveHint).toContain('https://');
 });
 
 it('a rejected WebSocket handshake gets a hint about Socket.IO', () => {
-  const { text, hint } = diagnoseError({ cause: 'status-400', example: 'the upgrade was answered with 400' });
+  const { text, hint } = diagnoseError({ cause: 'status-400', fields: { stage: 'upgrade' } });
   expect([text, hint]).toEqual([
     'the WebSocket handshake returned 400',
     expect.stringMatching(/`protocol: socket\.io`.*\/socket\.io\/\?EIO=4&transport=websocket/),
   ]);
-  expect(diagnoseError({ cause: 'status-400', example: 'GET / answered 400' }).text).toBe('status 400');
+  expect(diagnoseError({ cause: 'status-400' }).text).toBe('status 400');
 });
 
 it.each([
@@ -39,7 +40,7 @@ it.each([
   ['restart-refused', '', 'ice.restartEvery'],
   ['meeting-unheard', '', "the bridge's CPU use"],
 ])('%s from a media server has a hint', (cause, example, expectedHint) => {
-  expect(diagnoseError({ cause, example }).hint).toContain(expectedHint);
+  expect(diagnoseError({ cause, fields: errorFieldsOf(cause, example) }).hint).toContain(expectedHint);
 });
 
 it('a request with a body and no method is sent as a GET, with a warning', async () => {

@@ -7,7 +7,7 @@ import { rateChart } from '../../../../node/console/page/src/charts/throughput-c
 import { ALL_GROUPS_KEY, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
 import { plannedFromCurve } from '../../../../node/plan/planned-load.ts';
 import { createAggregate } from '../../../../node/results/measure/aggregate.ts';
-import { declaredRequestSeries, RELEASED_REQUEST_SERIES } from '../../../../node/results/measure/request-series.ts';
+import { declaredRequestSeries } from '../../../../node/results/measure/request-series.ts';
 import { keyMetrics, liveKeyMetrics } from '../../../../node/results/measure/sections/key-metrics.ts';
 import { targetAddresses, targetsText } from '../../../../node/results/measure/sections/target-addresses.ts';
 import { timelineReport } from '../../../../node/results/measure/sections/timeline-report.ts';
@@ -62,15 +62,6 @@ describe('the key metrics of a finished run', () => {
 
   it('name the p95 of the slowest request if the summary has no total', () => {
     expect(texts({ requests: { rows, leftOut: 0 } })).toContain('p95 latency: 900 ms (slowest request)');
-  });
-
-  it('come from the HTTP metrics in a run of the first release', () => {
-    const first: Summary = JSON.parse(readFileSync(new URL('../../../golden/released/d10c96f/run/summary.json', import.meta.url), 'utf8'));
-    expect(texts(first).slice(0, 3)).toEqual([
-      expect.stringMatching(/^Requests per second: [1-9]/),
-      expect.stringMatching(/^p95 latency: .* ms \(HTTP requests\)$/),
-      'Failure rate: 0 % (0 failed)',
-    ]);
   });
 
   it('show no zero for a latency or failure rate that was not measured', () => {
@@ -142,7 +133,8 @@ describe('the throughput chart', () => {
     { metric: 'rtp_mos', group: 'media', kind: 'trend', perS: [1, 1, 1] },
   ];
   const history = new TimelineStore();
-  const timeline = { timelineVersion: 1, stepMs: 1000, atMs: [0, 1000, 2000], groups: [], metrics } as const;
+  const requests = declaredRequestSeries(endpointTypes.flatMap((type) => type.metrics));
+  const timeline = { timelineVersion: 1, stepMs: 1000, atMs: [0, 1000, 2000], groups: [], metrics, requests } as const;
   history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
   const lines = (group: string): string[] =>
     rateChart(history, group, false)?.lines.map(({ label, read }) => `${label} ${read()?.join(' ')}`) ?? [];
@@ -154,11 +146,6 @@ describe('the throughput chart', () => {
 
   it('is absent for a group without requests', () => {
     expect(lines('media')).toEqual([]);
-  });
-
-  it('counts the built-in requests from their declarations as it does in the timelines of earlier releases', () => {
-    const declared = declaredRequestSeries(endpointTypes.flatMap((type) => type.metrics));
-    expect(declared).toEqual(expect.arrayContaining([...RELEASED_REQUEST_SERIES]));
   });
 
   it('counts the requests that a plug-in declares', () => {

@@ -2,6 +2,7 @@
 // releases, as in stored runs; test/integration/error-examples.test.ts covers the errors of current clients.
 
 import { describe, expect, it } from 'vitest';
+import { errorFieldsOf } from '../../../../node/app/report/upgrade.ts';
 import { networkDetail } from '../../../../node/base/network-cause.ts';
 import { diagnoseError, generatorErrorText, likelyJoinError } from '../../../../node/results/explain/errors/diagnosis.ts';
 import { renderCompactSummary, renderSummary } from '../../../../node/results/present/terminal/summary.ts';
@@ -19,6 +20,7 @@ const REFUSED = {
   cause: 'connect-refused',
   count: 119,
   example: 'home at 127.0.0.1:8099: connect ECONNREFUSED',
+  fields: { address: '127.0.0.1:8099' },
 } as const;
 
 /** Returns the sample summary with this reason and error. With `isSilent`, every request failed. */
@@ -206,7 +208,14 @@ describe('the story', () => {
 
   const HUNG = { ...REFUSED, cause: 'timeout', example: 'home at 127.0.0.1:8099: no answer within 5000 ms' };
   const BROKEN = { ...REFUSED, cause: 'status-500', count: 50, example: 'home answered 500' };
-  const OTHER_HOST = { ...REFUSED, cause: 'dns', group: 'h', count: 50, example: 'login at shop.example: getaddrinfo ENOTFOUND' };
+  const OTHER_HOST = {
+    ...REFUSED,
+    cause: 'dns',
+    group: 'h',
+    count: 50,
+    example: 'login at shop.example: getaddrinfo ENOTFOUND',
+    fields: { address: 'shop.example' },
+  };
   it.each<[string, VerdictReason['code'], Summary['errors']['causes'], boolean, string[], string]>([
     ['a service hangs', 'threshold-failed', [HUNG], true, ['119 errors in g: request timed out at 127.0.0.1:8099'], 'hung'],
     ['a few requests failed differently', 'threshold-failed', [HUNG, { ...HUNG, cause: 'unanswered', count: 2 }], true, [], 'hung'],
@@ -214,7 +223,7 @@ describe('the story', () => {
     [
       'two groups each have a dead host',
       'threshold-failed',
-      [REFUSED, { ...REFUSED, group: 'h', count: 50, example: 'login at 127.0.0.1:8100: connect ECONNREFUSED' }, OTHER_HOST],
+      [REFUSED, { ...REFUSED, group: 'h', count: 50, fields: { address: '127.0.0.1:8100' } }, OTHER_HOST],
       true,
       ['119 errors in g: connection refused at 127.0.0.1:8099', '50 errors in h: connection refused at 127.0.0.1:8100'],
       'start the service',
@@ -253,7 +262,6 @@ describe('the story', () => {
 
   it('suggests more nodes for missing capacity, but not for a missing type', () => {
     const unplaceable = (message: string): VerdictReason => ({ code: 'unplaceable', level: 'fail', message });
-    expect(storyText(failed(unplaceable('needs 445 millicores'), true)).hint).toContain('more nodes');
     expect(storyText(failed(unplaceable('no node has type sipp'), true)).hint).toBeNull();
     expect(storyText(failed({ ...unplaceable('reworded'), cause: 'capacity' }, true)).hint).toContain('more nodes');
     expect(storyText(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).hint).toBeNull();
@@ -261,7 +269,7 @@ describe('the story', () => {
 
   it('ends the full summary, untruncated without a terminal', () => {
     const example = `home at ${'very-'.repeat(20)}long.example: self-signed certificate`;
-    const summary = failed(NOT_MET, true, { ...REFUSED, cause: 'tls', example });
+    const summary = failed(NOT_MET, true, { ...REFUSED, cause: 'tls', example, fields: errorFieldsOf('tls', example) });
     const lines = renderSummary(summary, { color: false, columns: 80, isUnlimitedWidth: true });
     const [verdict, cause, ...rest] = lines.slice(lines.lastIndexOf('') + 1);
     expect(verdict).toMatch(/^ {2}FAIL .*exit 99/);
@@ -289,7 +297,7 @@ describe('the description of a cause', () => {
     ],
     ['register-connect-refused', 'at shop.example: ECONNREFUSED', 'connection refused', 'is running'],
   ])('%s', (cause, example, text, expectedHint) => {
-    expect(diagnoseError({ cause, example })).toMatchObject({
+    expect(diagnoseError({ cause, fields: errorFieldsOf(cause, example) })).toMatchObject({
       isNoResponse: true,
       text,
       address: 'shop.example',
@@ -302,7 +310,11 @@ describe('the description of a cause', () => {
     ['connect-timeout', 'at shop.example: no connection within 5000 ms', 'connection timed out', 'firewall'],
     ['connect-timeout', 'at shop.example: no answer to the upgrade within 5000 ms', 'no response to the WebSocket handshake', 'hung'],
   ])('%s: %s', (cause, example, text, expectedHint) => {
-    expect(diagnoseError({ cause, example })).toMatchObject({ isNoResponse: true, text, hint: expect.stringContaining(expectedHint) });
+    expect(diagnoseError({ cause, fields: errorFieldsOf(cause, example) })).toMatchObject({
+      isNoResponse: true,
+      text,
+      hint: expect.stringContaining(expectedHint),
+    });
   });
 
   it.each([
@@ -314,7 +326,7 @@ describe('the description of a cause', () => {
     ['closed-1006', 'connection lost'],
     ['join-timeout', 'join timeout'],
   ])('%s: the target responded', (cause, text) => {
-    expect(diagnoseError({ cause, example: '' })).toMatchObject({ isNoResponse: false, text });
+    expect(diagnoseError({ cause })).toMatchObject({ isNoResponse: false, text });
   });
 
   it('on the generator side', () => {
@@ -336,7 +348,7 @@ it.each([
   ['register-timeout', 'GRQ at [::1]:1720: no answer of the gatekeeper', 'UDP'],
   ['connect-refused', '[::1]:1720: ECONNREFUSED; called 8000', 'port'],
 ])('%s in H.323 has an address and a hint', (cause, example, expectedHint) => {
-  expect(diagnoseError({ cause, example })).toMatchObject({
+  expect(diagnoseError({ cause, fields: errorFieldsOf(cause, example) })).toMatchObject({
     address: '[::1]:1720',
     unresponsiveHint: expect.stringContaining(expectedHint),
   });

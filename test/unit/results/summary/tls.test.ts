@@ -77,7 +77,7 @@ it.each([
   const error = { code, message: code.startsWith('ERR_SSL') ? framed : reason };
   const example = networkDetail(error, 'shop.example');
   expect(example).toBe(reason);
-  const diagnosis = diagnoseError({ cause: networkCause(error).cause, example, fields: networkFields(error) });
+  const diagnosis = diagnoseError({ cause: networkCause(error).cause, fields: networkFields(error) });
   expect(diagnosis.text).toContain(`${text} (${reason})`);
   expect(diagnosis.hint).toContain(hint);
 });

@@ -59,7 +59,7 @@ const append = (windows: typeof all, path = pathOf(RUN_FILES.windows)): void =>
   appendFileSync(path, Buffer.concat(windows.map(({ record }) => record)));
 
 async function coordinate(first: typeof all, init: Partial<CheckpointerInit> = {}) {
-  const aggregate = createAggregate(readFacts(pathOf()).terms.rules);
+  const aggregate = createAggregate((await readFacts(pathOf())).terms.rules);
   const runFolder = { path: pathOf(), flush: () => {} };
   const checkpointer = new Checkpointer({
     clock,

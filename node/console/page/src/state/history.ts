@@ -3,7 +3,7 @@
 // nothing. NaN means that nothing was recorded. Points may arrive late or repeatedly, and replace those with the same
 // `atMs`.
 
-import { RELEASED_REQUEST_SERIES, type RequestSeries } from '../../../../results/measure/request-series.ts';
+import type { RequestSeries } from '../../../../results/measure/request-series.ts';
 import type { HostMetricInfo } from '../../../../results/schemas/impact-types.ts';
 import { lowerBound } from '../../../../stats/numbers.ts';
 import type { HeatMap, TimelineMessage } from '../../../protocol.ts';
@@ -56,7 +56,7 @@ export class TimelineStore {
   stepMs = 1000;
   /** Incremented on every change, so that callers can skip redundant redraws. */
   version = 0;
-  requests: readonly RequestSeries[] = RELEASED_REQUEST_SERIES;
+  requests: readonly RequestSeries[] = [];
   #times = new Float64Array(INITIAL_CAPACITY);
   readonly #columns = new Map<string, Float32Array>();
   readonly #heats = new Map<string, Heat>();
@@ -120,7 +120,7 @@ export class TimelineStore {
     this.#times = new Float64Array(INITIAL_CAPACITY);
     for (const map of [this.#columns, this.#heats, this.#metrics, this.#causes, this.#hosts]) map.clear();
     this.#groups.clear();
-    this.requests = RELEASED_REQUEST_SERIES;
+    this.requests = [];
     this.version += 1;
   }
 

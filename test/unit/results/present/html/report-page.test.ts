@@ -20,7 +20,7 @@ describe('the HTML report', () => {
         ?.join(', '),
     ).toBe(
       'Overview, Requests, Thresholds, Fault impact, Errors, Quality, Meetings, Latency, Hosts, Cost, ' +
-        'All reasons and findings, Load, Metrics, Nodes, Events, Files, How to reproduce',
+        'All reasons and findings, Default thresholds, Load, Metrics, Nodes, Events, Files, How to reproduce',
     );
   });
 

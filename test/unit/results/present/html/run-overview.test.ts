@@ -27,6 +27,7 @@ function runOf(changes: Partial<Summary> = {}, metric = 'http_req_duration', poi
       ...base.timeline,
       groups: [{ group: 'people', planned, owned: users, active: users, started: users, failed: users }],
       metrics: [{ metric, group: 'people', kind: 'trend', perS, p50, p95: p50.map((ms) => 2 * ms) }],
+      requests: [{ latency: metric }],
       causes: [],
     },
     quality: [],
