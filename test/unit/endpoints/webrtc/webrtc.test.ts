@@ -61,7 +61,7 @@ it.each([
 
 it('derives its cost from the packet rate in both directions', () => {
   const group = groupOf(scenarioOf(`${ECHO}, publish: { video: { rate: 160kbit, frameRate: 20 } }`));
-  expect(group?.costMillicores).toBeCloseTo(0.1 + 2 * (50 + 20) * 0.016);
+  expect(group?.costMillicores).toBeCloseTo(0.07 + 2 * (50 + 20) * 0.0112);
 });
 
 it('may send to any port of the signaling host, and to its ICE servers', () => {
