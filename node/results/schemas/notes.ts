@@ -22,7 +22,7 @@ export const spanMarkSchema = named(
   }),
 );
 
-/** Summaries of earlier releases have no `kind`. */
+/** A stored summary may have no `kind`. */
 export const noteFields = {
   atMs: ms('Time relative to T0; negative before T0.'),
   level: z.enum(['info', 'warning', 'error']).describe('Severity.'),

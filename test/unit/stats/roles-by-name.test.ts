@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { selectRunMetadata } from '../../../node/app/report/run-metadata.ts';
+import { readFacts } from '../../../node/app/report/rebuild-report.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { MEETING_METRICS } from '../../../node/stats/metrics/meeting-metrics.ts';
 import { PICTURE_METRICS } from '../../../node/stats/metrics/picture-metrics.ts';
@@ -20,8 +20,8 @@ it('applies only where a declaration states nothing', () => {
   expect(withRolesByName({ ...metric, measures: 'freezes' }).measures).toBe('freezes');
 });
 
-it('gives the declarations of a stored run their roles', () => {
-  const { known } = selectRunMetadata(resolve(import.meta.dirname, '../../golden/released/e9befba5/run'), undefined);
+it('gives the declarations of a stored run their roles', async () => {
+  const { known } = await readFacts(resolve(import.meta.dirname, '../../golden/released/e9befba5/run'));
   const metrics = known?.facts.types.flatMap((type) => type.metrics);
   expect(metrics).toContainEqual(expect.objectContaining({ name: 'http_req_duration', measures: 'responses' }));
   expect(metrics).toContainEqual(expect.objectContaining({ name: 'sip_call_failed', startedBy: 'sip_calls' }));

@@ -18,7 +18,7 @@ import { lostStreamCount, type MeasuredGroup, sessionStreamsOf } from './measure
 import { RESPONSE_STREAM } from './outcomes.ts';
 
 /** Errors after which a call ends, and the streams whose declaration prevents them. All other losses only follow from them. */
-export const SILENCE_CAUSES: ReadonlyMap<string, RegExp> = new Map([
+const SILENCE_CAUSES: ReadonlyMap<string, RegExp> = new Map([
   ['media-silent', /-in$/],
   ['media-lost', /-in$/],
   ['media-declined', /-in$/],
@@ -27,7 +27,7 @@ export const SILENCE_CAUSES: ReadonlyMap<string, RegExp> = new Map([
 ]);
 export const CALL_TYPES: readonly string[] = ['sip', 'h323', 'rtp'];
 
-export function policyFor({ stream, never, deliveredMs, stopped }: StreamDelivery): StreamPolicy {
+function policyFor({ stream, never, deliveredMs, stopped }: StreamDelivery): StreamPolicy {
   const hasAlwaysBegun = never === 0 && (deliveredMs > 0 || stopped > 0) && !CONTENT_LOSSES.has(stream);
   return hasAlwaysBegun ? 'may-end' : 'optional';
 }

@@ -17,7 +17,7 @@ export interface BreachContext {
   readonly outageFrom: (swarmMs: number, failures: number) => Outage;
 }
 
-export function failureRateText(group: string | undefined, metric: string | undefined, { lost, total }: Loss): string {
+function failureRateText(group: string | undefined, metric: string | undefined, { lost, total }: Loss): string {
   const counts = `${formatCount(Math.round(lost))} of ${plural(Math.round(total), 'request')}`;
   return `group ${group}: ${counts} failed (${formatPercent(fractionOf(lost, total))}), and no threshold limits ${metric}`;
 }
@@ -25,7 +25,7 @@ export function failureRateText(group: string | undefined, metric: string | unde
 export const failedRequestsText = (measure: Measure): string =>
   failureRateText(measure.subject.group, measure.series?.[0]?.metric.name, measure);
 
-export const requestStoppedText = ({ group, name }: Tags, failures: number): string =>
+const requestStoppedText = ({ group, name }: Tags, failures: number): string =>
   `group ${group}: "${name}" stopped working, and its last ${plural(Math.round(failures), 'request')} failed`;
 
 export function lostRequestText({ subject, series = [] }: Measure, account: GroupAccount): string {

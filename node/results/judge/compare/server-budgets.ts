@@ -44,7 +44,7 @@ export function serverSeriesHint(metric: string, { servers = [] }: Pick<ServerRu
   const namesakes = servers.filter((series) => series.metric === withoutCostSuffix(metric)).map(serverLabel);
   if (namesakes.length > 0) return `the series are ${truncatedList(namesakes, NAMES_SHOWN)}`;
   if (servers.length > 0) return `the metrics are ${[...new Set(servers.map((series) => series.metric))].join(', ')}`;
-  return 'use a run with scouts, sources or faults; a baseline of an earlier release has none of their metrics, so save it again';
+  return 'use a run with scouts, sources or faults; if a baseline lacks their metrics, save it again';
 }
 
 /** Returns the number of series, each weighted by the fraction of the run in which it has samples. */

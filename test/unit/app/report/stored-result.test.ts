@@ -143,6 +143,13 @@ describe('a stored result', () => {
     expect([analysis.includes('the target said'), analysis.includes(secret)]).toEqual([true, false]);
   });
 
+  it('has the secrets of a stored scenario that is no longer valid', async () => {
+    const folder = copyOf('a6e31f57', 'failed/run');
+    const scenario = 'groups: { web: { share: 1, retryPause: 1s, headers: { authorization: Bearer k7Qx9vLm2Zp4 } } }';
+    writeFileSync(join(folder, RUN_FILES.scenario), scenario);
+    expect(unwrap(await rebuildReport(folder))).toMatchObject({ secrets: ['k7Qx9vLm2Zp4'], summary: { verdict: { exitCode: 99 } } });
+  });
+
   it('is the same in its artifact store, with the same command and secrets', async () => {
     const inFolder = unwrap(await rebuildReport(copyOf('2615698b')));
     const inStore = unwrap(await reportFromStore({ artifacts: `dir:${copyOf('2615698b', 'evidence')}`, artifactsEvery: 0 }, undefined));
