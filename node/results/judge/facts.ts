@@ -47,9 +47,6 @@ export interface GroupVerdictFacts {
   readonly sessionsStarted: number;
   /** Sessions that failed to join. */
   readonly sessionsFailed: number;
-  /** The number of target errors, set if the generator had errors too. Each can account for one failed session. */
-  readonly targetErrors?: number;
-  readonly activePeakPlanned: number;
   /** Null if no load was missing. */
   readonly missing: MissingLoad | null;
   /** Additional fraction of the planned load that was missing because faults stopped nodes. */

@@ -21,7 +21,6 @@ const group = (changes: Partial<GroupVerdictFacts> = {}): Pick<VerdictFacts, 'gr
       sessionsDue: 1000,
       sessionsStarted: 1000,
       sessionsFailed: 0,
-      activePeakPlanned: 100,
       missing: null,
       unanswered: 0,
       outages: [],
