@@ -192,8 +192,7 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       facts.setups.push(entry);
       return;
     case 'ready': {
-      const byDecision = facts.ready.get(entry.author) ?? new Map<string, EntryBodies['ready']['problem']>();
-      facts.ready.set(entry.author, byDecision);
+      const byDecision = facts.ready.getOrInsertComputed(entry.author, () => new Map<string, EntryBodies['ready']['problem']>());
       byDecision.set(refKey(entry.body.decision), entry.body.problem);
       return;
     }

@@ -3,7 +3,7 @@
 // change nothing except for a temporary file. doctor.ts prints the findings and installs packages.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
@@ -89,13 +89,9 @@ function probeRuntime(): ProbeResult {
 
 /** The store's native addon is prebuilt. An unsupported platform fails here instead of at the first run. */
 async function probeStoreAddon(): Promise<ProbeResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-doctor-'));
-  try {
-    const failure = await probeStore(folder);
-    return { isOk: failure === undefined, detail: failure ?? 'a test database can be opened, written and closed' };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quilt-doctor-'));
+  const failure = await probeStore(folder.path);
+  return { isOk: failure === undefined, detail: failure ?? 'a test database can be opened, written and closed' };
 }
 
 function probeOpenFiles(): ProbeResult {
@@ -125,12 +121,8 @@ function probeLoopback(): Promise<ProbeResult> {
 
 function probeRunFolder(): ProbeResult {
   try {
-    const folder = mkdtempSync(join(process.cwd(), '.quilt-doctor-'));
-    try {
-      writeFileSync(join(folder, 'probe'), 'x'.repeat(4096));
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
+    using folder = mkdtempDisposableSync(join(process.cwd(), '.quilt-doctor-'));
+    writeFileSync(join(folder.path, 'probe'), 'x'.repeat(4096));
     return { isOk: true, detail: 'the current folder is writable' };
   } catch (error) {
     return { isOk: false, detail: (error as Error).message };

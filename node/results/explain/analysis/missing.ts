@@ -41,8 +41,7 @@ export const hasClockProblems = ({ untimely, leaps }: DataProblems): boolean => 
 
 /** Call this only for windows with load, because a node can still be using its own clock before the load. */
 export function recordWindowTimes(flaws: DataProblems, aggregate: Aggregate, node: string, { number, startMs, durationMs }: Window): void {
-  const ends = flaws.ends.get(node) ?? new Map<number, number>();
-  flaws.ends.set(node, ends);
+  const ends = flaws.ends.getOrInsertComputed(node, () => new Map<number, number>());
   const atMs = ends.get(number - 1) ?? startMs;
   const byMs = startMs - atMs;
   if (Math.abs(byMs) > Math.abs(flaws.leaps.get(node)?.byMs ?? CLOCK_SLACK_MS)) flaws.leaps.set(node, { atMs, byMs });
