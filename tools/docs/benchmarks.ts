@@ -45,7 +45,8 @@ export function benchmarksText(results: StoredResults): string {
   }
   const machineRows = machines.map((machine, index) => [String(index + 1), machine]);
   const blocks = [
-    'This page has the latest result of each published benchmark, with its method. To repeat one, use a checkout of the source:',
+    `This page has the latest result of each published benchmark, with its method. Each is a measurement of the commit in its caption.
+    To repeat one, use a checkout of the source:`,
     fenced('sh', USAGE),
     `A baseline is measured in the same run as its result, and servers run on the same machine as the generator. Timings on a virtual
     machine vary by a third between runs, so ratios say more than absolute values. **Results per core are extrapolated**: they are the
