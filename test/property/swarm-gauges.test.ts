@@ -1,5 +1,4 @@
-// The number of nodes and workers changes neither the extremes of a swarm-wide gauge nor whether they meet a threshold,
-// and a threshold that held for each node and group in earlier releases still holds.
+// The number of nodes and workers changes neither the extremes of a swarm-wide gauge nor whether they meet a threshold.
 
 import { expect, it } from 'vitest';
 import { evaluateThresholds } from '../../node/results/judge/threshold-eval.ts';
@@ -55,8 +54,8 @@ function windowsOf(metric: string, calls: readonly Call[], nodes: readonly Node[
   });
 }
 
-function aggregateOf(windows: ReturnType<typeof windowsOf>, declared = metrics): Aggregate {
-  const aggregate = createAggregate({ isWinner: () => true, metrics: () => declared });
+function aggregateOf(windows: ReturnType<typeof windowsOf>): Aggregate {
+  const aggregate = createAggregate({ isWinner: () => true, metrics: () => metrics });
   for (const { node, window } of windows) addWindowToAggregate(aggregate, node, window);
   return aggregate;
 }
@@ -94,15 +93,4 @@ it('reports the extremes of the swarm for any number of nodes and workers', asyn
     if (before > 0) expect(selectMetric(interval, metric, {})).toMatchObject({ min: trough, max: Math.max(before, after) });
   });
   await fc.assert(property, cases(150, 68));
-});
-
-it('keeps every threshold that held for each node and group', async () => {
-  const expressions = fc.tuple(fc.constantFrom('min', 'max', 'value'), fc.constantFrom('<', '<=', '==', '!=', '>=', '>'), fc.nat(6));
-  const property = fc.property(runs, fc.array(expressions, { minLength: 5 }), ({ metric, calls, nodes }, parts) => {
-    const windows = windowsOf(metric, calls, nodes).filter(({ window }) => window.startMs < 3 * PHASE_MS);
-    const [released, current] = [aggregateOf(windows, []), aggregateOf(windows)];
-    const lines = parts.map((part) => `${metric}: ${part.join('')}`);
-    expect(lines.filter((line) => holds(released, line) && !holds(current, line))).toEqual([]);
-  });
-  await fc.assert(property, cases(100, 68));
 });

@@ -40,7 +40,7 @@ describe('reading', () => {
   });
 
   it.each([
-    ['allow: { longst: 1m }', /did you mean maxDuration/],
+    ['allow: { maxDuraton: 1m }', /did you mean maxDuration/],
     ['allow: { faults: [paus] }', /did you mean pause/],
     ['allow: { processes: [mixer] }', /not defined under processes/],
     ['allow: { ports: [70000] }', /1 to 65535/],
