@@ -35,7 +35,7 @@ import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts
 import { readStartRecord } from './start-record.ts';
 import { storedResultOr, summaryFlawOf } from './stored-result.ts';
 import { examplesOf } from './stored-run.ts';
-import { upgradeFacts, upgradeSummary, windowUpgradeOf } from './upgrade.ts';
+import { loggedProgramOf, upgradeFacts, upgradeSummary, windowUpgradeOf } from './upgrade.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
   readonly examples: StoredExamples;
@@ -120,6 +120,7 @@ const installedTypes = async (): Promise<SummaryFacts['types']> =>
 async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunAggregation): Promise<SummaryFacts> {
   const injections = readJson<Injection[]>(join(folder, RUN_FILES.injections)) ?? [];
   const types = await installedTypes();
+  const lines = entryLines(folder);
   const { oldestStartMs, newestStartMs } = aggregate;
   const fullSpan = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
   // Windows from before the load, while the swarm was forming, do not count toward the run's duration.
@@ -128,7 +129,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
   return {
     runId: manifest?.runId ?? 'unknown',
     scenario: manifest?.scenarioName ?? folder,
-    version: '',
+    ...loggedProgramOf(lines),
     planHash: manifest?.planHash ?? '',
     tags: {},
     startedWallMs: manifest?.submittedWallMs ?? null,
@@ -145,7 +146,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
     plannedCurve: { stepMs: 0, total: [] },
     types,
     thresholds: [],
-    nodes: partialNodes(aggregate, injections, loggedMembersOf(entryLines(folder))),
+    nodes: partialNodes(aggregate, injections, loggedMembersOf(lines)),
     missing: [],
     events: [],
     contractBreaks: 0,

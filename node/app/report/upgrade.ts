@@ -7,7 +7,7 @@ import { tlsFields } from '../../base/network-cause.ts';
 import { RECOVER_MS_DEFAULT } from '../../plan/fault-types.ts';
 import type { RequestSeries } from '../../results/measure/request-series.ts';
 import { type FaultReach, NOT_EVALUATED_MESSAGE, type SummaryFacts, type UnrecordedEvidence } from '../../results/measure/summary-facts.ts';
-import { REVISION, revisionOf } from '../../results/schemas/revision.ts';
+import { CURRENT_REVISION, REVISION, revisionOf } from '../../results/schemas/revision.ts';
 import type { ErrorsSummary, Summary, TimelineReport, VerdictReason } from '../../results/schemas/summary-types.ts';
 import { CLIENT_ERRORS, INACCESSIBLE, isInaccessible } from '../../stats/metrics/excused-requests.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
@@ -33,6 +33,23 @@ const RENAMED_FLAGS: ReadonlyMap<string, string> = new Map([
 /** Gives the flags of a recorded command today's names, so that the console can repeat it. */
 export const upgradeWords = (words: readonly string[]): string[] =>
   words.map((word) => word.replace(/^--[a-z-]+(?==|$)/, (flag) => RENAMED_FLAGS.get(flag) ?? flag));
+
+// entries.jsonl, which has to name the release if the run has no facts.json
+
+/** Both releases numbered 0.3.0 count as the first one. */
+const REVISION_BY_RELEASE: ReadonlyMap<string, number> = new Map([
+  ['0.1.0', REVISION.first],
+  ['0.3.0', REVISION.deliveryAccount],
+  ['0.4.0', REVISION.defaultThresholds],
+  ['0.5.0', REVISION.correctedVerdicts],
+]);
+
+/** Returns the program that wrote these lines of the swarm's log. The version is empty if none of them names it. */
+export function loggedProgramOf(lines: readonly string[]): Pick<SummaryFacts, 'version' | 'revision'> {
+  const pattern = /"version":"((\d+\.\d+\.\d+)[^"]*)"/;
+  const [, version, release = ''] = pattern.exec(lines.find((line) => pattern.test(line)) ?? '') ?? [];
+  return version === undefined ? { version: '' } : { version, revision: REVISION_BY_RELEASE.get(release) ?? CURRENT_REVISION };
+}
 
 // summary.json
 

@@ -4,12 +4,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { storedReport, storedTimeline } from '../../../../node/app/report/stored-run.ts';
-import { upgradeFacts, upgradeSummary, upgradeWords } from '../../../../node/app/report/upgrade.ts';
+import { loggedProgramOf, upgradeFacts, upgradeSummary, upgradeWords } from '../../../../node/app/report/upgrade.ts';
 import { factsFromJson } from '../../../../node/results/measure/facts-json.ts';
 import { declaredRequestSeries } from '../../../../node/results/measure/request-series.ts';
 import { keyMetrics } from '../../../../node/results/measure/sections/key-metrics.ts';
 import { NOT_EVALUATED_MESSAGE } from '../../../../node/results/measure/summary-facts.ts';
 import { renderSummary } from '../../../../node/results/present/terminal/summary.ts';
+import { CURRENT_REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
@@ -18,6 +19,21 @@ import { unwrap } from '../../../support/unwrap.ts';
 const runOf = (release: string): string => join(import.meta.dirname, '../../../golden/released', release, 'run');
 const read = (release: string, name: string) => JSON.parse(readFileSync(join(runOf(release), name), 'utf8'));
 const types = [...(await loadEndpointTypes()).values()];
+
+it.each([
+  ['d10c96f', 1],
+  ['e9befba5', 2],
+  ['411175e4', 6],
+  ['a6e31f57', 8],
+])('finds the release %s and its revision %i in the log alone', (release, revision) => {
+  const lines = readFileSync(join(runOf(release), 'entries.jsonl'), 'utf8').split('\n');
+  expect(loggedProgramOf(lines)).toEqual({ version: read(release, 'summary.json').run.version, revision });
+});
+
+it("gives the log of a later program today's revision, and an empty log none", () => {
+  expect(loggedProgramOf(['{"version":"9.0.0+abc"}'])).toEqual({ version: '9.0.0+abc', revision: CURRENT_REVISION });
+  expect(loggedProgramOf([])).toEqual({ version: '' });
+});
 
 it('renames the flags of a recorded command, and nothing that only resembles one', () => {
   const unchanged = ['--offset', '--tag', 'note=--mark', '--max-wall-time'];
