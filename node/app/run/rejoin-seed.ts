@@ -27,13 +27,12 @@ export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' 
   readonly node: Pick<ComposeInit, 'listen' | 'announce' | 'labels' | 'extrasFolder' | 'artifacts'>;
 }
 
-/** Prefers the port in the first ticket, which the other nodes keep dialing. */
-function formerListen({ node: { listen }, remembered: { ticket } }: RejoinInit): ComposeInit['listen'] {
-  const port = /\/tcp\/(\d+)/.exec(ticket.seeds[0] ?? '')?.[1];
+/** Prefers the port of the first ticket's address, which the other nodes keep dialing. An announced port need not be a local one. */
+export function formerListen(listen: ComposeInit['listen'], ticketAddress = ''): ComposeInit['listen'] {
+  const port = /\/tcp\/(\d+)/.exec(ticketAddress)?.[1];
   if (port === undefined) return listen;
-  return 'preferredPort' in listen
-    ? { preferredPort: Number(port) }
-    : listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`));
+  if ('preferredPort' in listen) return listen.isRequired === true ? listen : { preferredPort: Number(port) };
+  return listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`));
 }
 
 /** A run that is ending admits no node and would not wait for this one, so only its report is fetched. */
@@ -66,7 +65,7 @@ export async function rejoinRun(init: RejoinInit, openConsole: OpenConsole): Pro
     ...settingsOf(ticket),
     ...init.node,
     seeds: others.flatMap(({ addresses }) => addresses),
-    listen: formerListen(init),
+    listen: formerListen(init.node.listen, ticket.seeds[0]),
     labels: { name: 'seed', ...init.node.labels },
     dataFolder: folder,
     runFolder,
