@@ -189,7 +189,7 @@ function queryOf(reader: CurlReader, body: CurlBody | null): string[] {
     .flatMap((field) => (field.value?.startsWith('+') ? field.value.slice(1) : reader.take(urlEncodedField(field, reader.source))));
   if (body === null) return fields;
   if ('text' in body) return [body.text, ...fields];
-  if ('bytes' in body) return [Buffer.from(body.bytes).toString(), ...fields];
+  if ('bytes' in body) return [...reader.take(decodeText(body.bytes, { file: 'the data of --get' })), ...fields];
   reader.problems.push(unsupportedOption('--get with a file or a form', 'write the query into the URL'));
   return fields;
 }

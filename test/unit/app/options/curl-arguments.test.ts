@@ -1,5 +1,8 @@
 // A command line holds our flags and curl's options, some of which have the same names.
 
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { splitArguments } from '../../../../node/app/options/curl-arguments.ts';
 import { maskArguments } from '../../../../node/app/options/secret-arguments.ts';
@@ -59,6 +62,13 @@ it.each([
   ['test.yaml --compressed', '--compressed applies only to a URL'],
 ])('refuses the request %s', async (line, message) => {
   expect(await read(line)).toMatchObject({ problems: [{ message: expect.stringContaining(message) }] });
+});
+
+it('refuses a query from a file that is not UTF-8', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quilt-curl-'));
+  const path = join(folder.path, 'query.txt');
+  writeFileSync(path, 'q=Köln', 'latin1');
+  expect(await read(`curl -G URL -d @${path}`)).toMatchObject({ problems: [{ message: 'is not UTF-8 text', line: 1 }] });
 });
 
 it.each<[string, object]>([
