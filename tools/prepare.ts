@@ -6,8 +6,8 @@
 // command therefore installs none, and instead links the temporary clone into the global folder. This script corrects both.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, lstatSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, lstatSync, realpathSync, rmSync } from 'node:fs';
+import { dirname, join, sep } from 'node:path';
 import manifest from '../package.json' with { type: 'json' };
 import { hasCurrentBuild } from './current-build.ts';
 
@@ -17,10 +17,14 @@ function run(program: string, ...args: string[]): void {
   execFileSync(program, args, { cwd: rootPath, stdio: ['ignore', 2, 2] });
 }
 
+const askNpm = (...args: string[]): string => execFileSync('npm', args, { cwd: rootPath, encoding: 'utf8' }).trim();
+
 /** `npm root` names the global folder only during a global installation. */
 function replaceGlobalLinkWithCopy(): void {
-  const path = join(execFileSync('npm', ['root'], { cwd: rootPath, encoding: 'utf8' }).trim(), manifest.name);
+  const path = join(askNpm('root'), manifest.name);
   if (!lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return;
+  // npm clones into its cache. A link to any other folder is what the user asked for, as with `npm link`.
+  if (!rootPath.startsWith(realpathSync(askNpm('config', 'get', 'cache')) + sep)) return;
   rmSync(path);
   run('npm', 'install', '--install-links', '--ignore-scripts', '.');
 }

@@ -36,6 +36,8 @@ jobs:
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 10
+    # npm refuses to work in this package on an older Node.
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v4
         with:
