@@ -59,7 +59,6 @@ export class InProcessMesh implements Omit<Mesh, 'disconnect'> {
   }
 
   readonly addresses = (): string[] => [`${addressOf(this.#port)}/p2p/${this.self}`];
-  readonly ticketAddresses = this.addresses;
   readonly listenAddresses = (): string[] => [addressOf(this.#port)];
   readonly addressesSettled = (): Promise<void> => Promise.resolve();
   readonly seedState: Mesh['seedState'] = () => ({ connected: this.peers().length > 0, problem: null });

@@ -54,7 +54,7 @@ const runSummarySchema = named(
       .optional(),
     version: text('Version of quilt-swarm.'),
     revision: count('Revision of the meaning of the metrics. Absent up to release 0.3.0.').optional(),
-    planHash: text('Hash of the plan. Equal plans have equal hashes if the version prefix, such as v2-, is the same.'),
+    planHash: text('Hash of the plan. Equal plans have equal hashes if the version prefix, such as v3-, is the same.'),
     tags: labels('Tags given with --tag.'),
     startedWallMs: nullable(wallMs('T0, the start of the load. Null if the run never started.')),
     durationMs: ms('Time from T0 to the end of the load, or 0 if the run never started.'),

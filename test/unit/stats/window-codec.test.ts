@@ -33,7 +33,7 @@ describe('a window', () => {
     expect(decodeWindow(encodeWindow(WINDOW))).toEqual({ ok: true, value: WINDOW });
   });
 
-  it('encodes sizes and fractions of any magnitude in rows that release 0.1.0 accepts, and merges them on decoding', () => {
+  it('encodes sizes and fractions of any magnitude in extra rows, and merges them on decoding', () => {
     const statistics = createStatistics();
     statistics.declare([{ name: 'loss', kind: 'trend', unit: 'percent', help: '' }]);
     for (const value of [5e6, 12e6, 3e13]) statistics.trend('file_size').record(value);
@@ -49,7 +49,7 @@ describe('a window', () => {
       ['loss', 2],
       ['stats_out_of_range', 1],
     ]);
-    // Release 0.1.0 accepts a histogram only if its length matches its header and its count matches the row.
+    // Each row holds one plain HdrHistogram, whose length matches its header and whose count matches the row.
     for (const row of rows) {
       const histogram = row[7] as Uint8Array;
       expect(new DataView(histogram.buffer, histogram.byteOffset).getInt32(4)).toBe(histogram.length - 40);

@@ -37,7 +37,7 @@ function hadSamePlan(first: Summary, second: Summary): boolean {
   if (current.planned.length === 0 || other.planned.length === 0) return mayBeSameScenario;
   const kindsOf = ({ load }: Summary): string => load.groups.map(({ group, type }) => `${group} ${type}`).join('\u001f');
   const tolerance = Math.max(1, ...current.planned) / 100;
-  // Releases record the same plan at different resolutions, of which the coarsest for a short run is one second.
+  // Two runs can record the same plan at different resolutions, of which the coarsest for a short run is one second.
   const radius = mayBeSameScenario ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
   return (
     kindsOf(first) === kindsOf(second) &&
