@@ -58,6 +58,13 @@ export function decodeText(bytes: Uint8Array, { file, encoding: declared = 'utf-
   return fail({ code: 'QUILT_NO_TEXT', message, hint: 'save it as UTF-8', file, line: lineAt(before, before.length), column: 1 });
 }
 
+/**
+ * Like decodeText, but XML that is not UTF-8 may declare its encoding. The declaration does not decide alone, because SIPp ignores it,
+ * and its users keep the `ISO-8859-1` of the built-in scenarios in files that are UTF-8.
+ */
+export const decodeTextOrXml = (bytes: Uint8Array, file?: string): Result<string> =>
+  decodeText(bytes, { file, encoding: isUtf8(bytes) ? 'utf-8' : declaredXmlEncoding(bytes) });
+
 /** Removes a final Ctrl-Z, and the second byte order mark of a file that was converted twice. */
 function withoutMarkers(text: string): string {
   const trimmed = text.trimEnd();

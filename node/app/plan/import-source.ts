@@ -5,7 +5,7 @@ import { readdirSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { err } from '../../adapters/terminal.ts';
 import { readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
-import { decodeText } from '../../base/decode-text.ts';
+import { decodeTextOrXml } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { ImportSource } from '../../scenario/import/importer.ts';
 
@@ -24,7 +24,7 @@ const HINTS: Readonly<Record<string, string>> = { QUILT_FILE_TOO_LARGE: 'make a 
 export async function readImportSource(from: string, file: string): Promise<Result<ImportSource>> {
   const bytes = from === STANDARD_INPUT ? await readStandardInput() : await readFileOrPipe(from, SOURCE_BYTES_MAX);
   if (!bytes.ok) return fail(...bytes.problems.map((problem) => ({ ...problem, hint: HINTS[problem.code] ?? PASTE_HINT })));
-  const decoded = decodeText(bytes.value, { file: from });
+  const decoded = decodeTextOrXml(bytes.value, from);
   if (!decoded.ok) return decoded;
   const text = decoded.value;
   if (from === STANDARD_INPUT) return ok({ name: 'standard input', text });

@@ -2,9 +2,8 @@
 // input that is not well-formed XML (a bare & or < in a regular expression), so this module uses patterns instead of a
 // parser.
 
-import { isUtf8 } from 'node:buffer';
 import { dirname, isAbsolute, join } from 'node:path';
-import { declaredXmlEncoding, decodeText, encodingOfByteOrderMark, withLineFeeds } from '../decode-text.ts';
+import { decodeTextOrXml, encodingOfByteOrderMark, withLineFeeds } from '../decode-text.ts';
 import { fail, ok, type Problem, type Result, withFileInMessage } from '../errors.ts';
 
 const MEDIA_ATTRIBUTE = /\b(?:play_pcap_(?:audio|video|image)|rtp_stream)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
@@ -25,12 +24,8 @@ export interface SippRequirements {
   readonly fields: number;
 }
 
-/** SIPp ignores the declaration, so files in UTF-8 keep the `ISO-8859-1` of the built-in scenarios that they were copied from. */
-const decodeSippXml = (bytes: Uint8Array): Result<string> =>
-  decodeText(bytes, { encoding: isUtf8(bytes) ? 'utf-8' : declaredXmlEncoding(bytes) });
-
 export function sippRequirementsOf(bytes: Uint8Array): Result<SippRequirements> {
-  const decoded = decodeSippXml(bytes);
+  const decoded = decodeTextOrXml(bytes);
   if (!decoded.ok) return decoded;
   const text = decoded.value.replace(/<!--.*?-->/gs, '');
   if (!text.includes('<scenario')) return fail({ code: 'QUILT_SIPP_XML', message: 'contains no <scenario> element' });
@@ -51,7 +46,7 @@ export function sippRequirementsOf(bytes: Uint8Array): Result<SippRequirements> 
  */
 export function normalizeSippXml(bytes: Uint8Array): string | null {
   if (encodingOfByteOrderMark(bytes) === undefined && !/\r(?!\n)/.test(Buffer.from(bytes).toString('latin1'))) return null;
-  const decoded = decodeSippXml(bytes);
+  const decoded = decodeTextOrXml(bytes);
   return decoded.ok ? withLineFeeds(decoded.value).replace(/encoding\s*=\s*(["'])[^"']*\1/, 'encoding="UTF-8"') : null;
 }
 

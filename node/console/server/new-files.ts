@@ -7,7 +7,7 @@ import { basename, dirname, extname, join, relative } from 'node:path';
 import { readCsvFiles } from '../../app/plan/import-source.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
 import { secretsFileOf, secretsFileText, secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
-import { decodeText } from '../../base/decode-text.ts';
+import { decodeTextOrXml } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result, withFileInMessage } from '../../base/errors.ts';
 import { orNull } from '../../base/results.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
@@ -237,7 +237,7 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
       const name = safeFileName(request.name ?? 'scenario.txt');
       const bytes = Buffer.from(request.base64, 'base64');
       if (TABLE_EXTENSION.test(name)) return addTable(name, bytes);
-      const text = decodeText(bytes);
+      const text = decodeTextOrXml(bytes);
       if (!text.ok) return withFileName(name, text.problems);
       if (SCENARIO_EXTENSION.test(name) && isScenario(text.value)) return addScenario(name, bytes);
       return importOther(name, bytes, text.value, request);

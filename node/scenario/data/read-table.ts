@@ -1,7 +1,8 @@
 // Reads a file listed under `data:`, which can be an .xlsx workbook or delimited text.
 
+import { isAscii, isUtf8 } from 'node:buffer';
 import { type ByteSource, bufferOf } from '../../base/byte-source.ts';
-import { toUtf8 } from '../../base/decode-text.ts';
+import { encodingOfByteOrderMark, lineAt, toUtf8 } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { readCsv, sniffCsv, type TextGrid } from './csv.ts';
@@ -24,8 +25,7 @@ const UNREADABLE_WORKBOOK: Problem = {
   message: 'is an .xls file or a workbook with a password',
   hint: 'save it as .xlsx without a password, or as "CSV UTF-8"',
 };
-const ENCODING_HINT =
-  'save it as "CSV UTF-8", or set the table\'s encoding to that of the file, such as windows-1252, macintosh or utf-16le';
+const ENCODING_HINT = 'save it as "CSV UTF-8", or set the table\'s encoding if you know it, such as windows-1252 for Excel on Windows';
 
 export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read' | 'open'>): Result<ParsedTable> {
   const bytes = (files.open ?? files.read)(file.file);
@@ -53,10 +53,23 @@ function readSheetGrid(bytes: ByteSource, sheetName: string | undefined): GridRe
   });
 }
 
-function readCsvGrid(bytes: ByteSource, { delimiter, encoding }: TableFile): GridResult {
+/** Most encodings accept any bytes, so decoding alone does not show that `encoding` is wrong or out of date. */
+function wrongEncodingProblem(original: Buffer, utf8: Buffer, encoding: string): Problem | null {
+  if (encodingOfByteOrderMark(original) !== undefined || new TextDecoder(encoding).encoding === 'utf-8') return null;
+  const code = 'QUILT_NO_TEXT';
+  if (isUtf8(original) && !isAscii(original)) return { code, message: `is UTF-8, not ${encoding}`, hint: "remove the table's encoding" };
+  // A byte that the encoding does not define becomes a control character from U+0080 to U+009F.
+  const at = utf8.findIndex((byte, index) => byte === 0xc2 && utf8[index + 1]! < 0xa0);
+  return at < 0 ? null : { code, message: `is not ${encoding} text`, hint: ENCODING_HINT, line: lineAt(utf8, at), column: 1 };
+}
+
+function readCsvGrid(source: ByteSource, { delimiter, encoding }: TableFile): GridResult {
+  const bytes = bufferOf(source);
   const decoded = toUtf8(bytes, encoding);
   if (!decoded.ok) return fail(...decoded.problems.map((problem) => ({ ...problem, hint: ENCODING_HINT })));
-  const utf8 = decoded.value;
+  const utf8 = bufferOf(decoded.value);
+  const mismatch = encoding === undefined ? null : wrongEncodingProblem(bytes, utf8, encoding);
+  if (mismatch !== null) return fail(mismatch);
   const { from, separator, isJson } = sniffCsv(utf8);
   if (isJson) return fail({ code: 'QUILT_DATA', line: 1, message: 'is JSON, not a table', hint: 'save it as CSV or .xlsx' });
   const grid = readCsv(utf8, delimiter ?? separator, { from, rowsMax: GRID_ROWS_MAX + 1 });

@@ -159,6 +159,12 @@ describe("another tool's file", () => {
     ]);
   });
 
+  it('may be a SIPp scenario in the encoding that it declares', async () => {
+    const call = readFileSync(new URL('../../support/sip/sipp/uac-call.xml', import.meta.url), 'utf8');
+    const declared = `<?xml version="1.0" encoding="ISO-8859-1"?>\n${call.replace(/^<\?xml.*\n/, '')}<!-- Grüße -->\n`;
+    expect((await upload('uac-call.xml', Buffer.from(declared, 'latin1'))).body).toMatchObject({ path: 'uac-call.yaml' });
+  });
+
   it.skipIf(sipp.isMissing)(sipp.title('can be planned when it is a SIPp scenario'), async () => {
     await upload('uac-call.xml', readFileSync(new URL('../../support/sip/sipp/uac-call.xml', import.meta.url)));
     const { body } = await harness.ask('POST', '/api/v1/plan', { body: { path: 'uac-call.yaml', text: read('uac-call.yaml') } });

@@ -117,8 +117,16 @@ describe('values', () => {
     ['UTF-16 with half a character', utf16('\ufeffa\nb\n\ud83d\n'), undefined, 3, 'UTF-16LE'],
     ['UTF-32', utf16('\ufeff\0a\0\n\0'), undefined, 1, 'UTF-16LE'],
     ['another encoding than the one that is set', latin1('a\n\u00fc\n'), 'shift_jis', 2, 'shift_jis'],
+    ['code page 850, which is set as windows-1252', latin1('a\nb\nJ\u0081rgen\n'), 'windows-1252', 3, 'windows-1252'],
   ])('in %s are refused', (_, bytes, encoding, line, name) => {
     expect(read(bytes, { encoding })).toMatchObject({ ok: false, problems: [{ line, message: `is not ${name} text` }] });
+  });
+
+  it('that were saved as UTF-8 after their encoding was set are refused, unless they are ASCII', () => {
+    const problems = [{ message: 'is UTF-8, not windows-1252', hint: "remove the table's encoding" }];
+    expect(read('a\nKöln\n', { encoding: 'windows-1252' })).toMatchObject({ ok: false, problems });
+    expect(tableOf('a\nBonn\n', { encoding: 'windows-1252' }).rows).toEqual([['Bonn']]);
+    expect(tableOf('a\nKöln\n', { encoding: 'UTF8' }).rows).toEqual([['Köln']]);
   });
 
   it('follow their byte order mark, even if another encoding is set', () => {
