@@ -1,14 +1,20 @@
-// Tests which files `npm pack` puts into the archive, when it builds them, and that npx runs the archive. No test here may
-// generate load, because this file runs in the background (test/suites.ts). package.test.ts uses installations.
+// Tests which files `npm pack` puts into the archive, when it builds them, and its installation globally, from git and through npx.
+// No test here may generate load, because this file runs in the background (test/suites.ts). package.test.ts uses an installation.
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { cpSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { linkedFiles, read } from '../support/docs/pages.ts';
 import {
+  copyTree,
   createLockedProject,
+  filesIn,
+  giveToUser,
+  INSTALLED_BYTES_MAX,
   isRequested,
   LEGAL_FILES,
   onRequest,
@@ -17,9 +23,11 @@ import {
   rootPath,
   run,
   sharedArchive,
+  sizeBytesOf,
   TIMEOUT_MS,
   version,
 } from '../support/npm-package.ts';
+import { usePrograms } from '../support/use-programs.ts';
 
 let packed: Packed;
 const packedPaths = (): string[] => packed.files.map(({ path }) => path);
@@ -122,4 +130,49 @@ it.runIf(isRequested)(onRequest.title('npx runs it without an installation'), { 
   const flags = ['--yes', '--omit=optional', '--cache', await createNpxCache(), '--package', packed.path];
   const { stdout } = await run(pathTo('npx'), 'npx', ...flags, 'quilt-swarm', '--version');
   expect(stdout).toBe(`${version}\n`);
+});
+
+describe.skipIf(onRequest.isMissing)(onRequest.title('installed globally without root'), { timeout: TIMEOUT_MS }, () => {
+  /** This is on disk, because npm installs all build tools below it. */
+  let cache: string;
+  beforeAll(async () => {
+    cache = giveToUser(await mkdtemp(join(tmpdir(), 'quilt-npm-cache-')));
+  });
+  afterAll(() => rm(cache, { recursive: true, force: true }), TIMEOUT_MS);
+
+  /** The demo needs an idle machine, so long/swarm/demo.test.ts runs it, from an installation with the same files. */
+  async function expectWorkingInstallation(prefix: string, source: string): Promise<void> {
+    const registry = (await run(pathTo(), 'npm', 'config', 'get', 'registry')).stdout.trim();
+    await run(giveToUser(prefix), 'npm', 'install', '--global', '--prefix', prefix, '--cache', cache, '--registry', registry, source);
+    expect(sizeBytesOf(prefix)).toBeLessThanOrEqual(INSTALLED_BYTES_MAX);
+
+    const installed = join(prefix, 'lib', 'node_modules', 'quilt-swarm');
+    expect(readFileSync(join(installed, 'package.json'), 'utf8')).toBe(readFileSync(join(rootPath, 'package.json'), 'utf8'));
+    // The names of page assets and bundle chunks contain a hash that depends on the build location.
+    const withoutHash = (path: string): string => path.replace(/-[\w-]{8}\.(m?js|css)\b/, '.$1');
+    const paths = new Set(filesIn(installed).map((path) => withoutHash(relative(installed, path))));
+    expect(packed.files.map(({ path }) => withoutHash(path)).filter((path) => !paths.has(path))).toEqual([]);
+    const importsLibraries = "for (const name of ['ws', 'yaml', 'zod']) await import(name)";
+    await run(installed, 'node', '--input-type=module', '--eval', importsLibraries);
+
+    const quilt = (...args: string[]) => run(prefix, join(prefix, 'bin', 'quilt-swarm'), ...args);
+    expect((await quilt('--version')).stdout).toBe(`${version}\n`);
+    await quilt('validate', join(installed, 'scenarios', 'demo.yaml'));
+  }
+
+  it('works from the archive', async () => {
+    await expectWorkingInstallation(pathTo('from-archive'), packed.path);
+  });
+
+  it('works from a git URL', async (context) => {
+    usePrograms(context, 'git');
+    const repository = pathTo('repository');
+    copyTree(repository);
+    giveToUser(repository);
+    const git = (...args: string[]) => run(repository, 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
+    await git('init', '--quiet');
+    await git('add', '.');
+    await git('commit', '--quiet', '--message', 'all');
+    await expectWorkingInstallation(pathTo('from-git'), `git+file://${repository}`);
+  });
 });

@@ -1,11 +1,9 @@
 // Tests quilt-swarm as users receive it: packed from this tree, installed by npm into an empty folder, and run by a user
-// other than root, who also installs it globally. test/long/swarm/demo.test.ts runs the demo from the first installation.
+// other than root. test/long/swarm/demo.test.ts runs the demo from the same installation.
 
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
 import pinnedPackages from '../../bootstrap/bundle/pinned-packages.json' with { type: 'json' };
 import { canPack } from '../../bootstrap/bundle/runtime.ts';
@@ -15,8 +13,8 @@ import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../node/target/target.ts';
 import { KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
 import {
-  copyTree,
   giveToUser,
+  INSTALLED_BYTES_MAX,
   type Installation,
   isRequested,
   LEGAL_FILES,
@@ -25,8 +23,8 @@ import {
   rootPath,
   run,
   serve,
-  sharedArchive,
   sharedInstallation,
+  sizeBytesOf,
   TIMEOUT_MS,
   userCache,
   version,
@@ -72,14 +70,6 @@ async function expectPageServed(folder: string, command: string): Promise<void> 
   const response = await fetch(new URL('/', link));
   expect(await response.text()).toContain('<script');
 }
-
-const INSTALLED_BYTES_MAX = 90e6;
-
-const filesIn = (folder: string): string[] =>
-  readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap((entry) =>
-    entry.isFile() ? join(entry.parentPath, entry.name) : [],
-  );
-const sizeBytesOf = (folder: string): number => filesIn(folder).reduce((sum, path) => sum + statSync(path).size, 0);
 
 describe('npm', () => {
   // npm lists `prepare` as an install script of every archive, although it never runs it there.
@@ -249,47 +239,4 @@ describe('installed without the optional addons', { timeout: TIMEOUT_MS }, () =>
   });
 
   it('serves the page', () => expectPageServed(folder, command));
-});
-
-describe.skipIf(onRequest.isMissing)(onRequest.title('installed globally without root'), { timeout: TIMEOUT_MS }, () => {
-  /** This is on disk, because npm installs all build tools below it. */
-  let cache: string;
-  beforeAll(async () => {
-    cache = giveToUser(await mkdtemp(join(tmpdir(), 'quilt-npm-cache-')));
-  });
-  afterAll(() => rm(cache, { recursive: true, force: true }), TIMEOUT_MS);
-
-  async function expectWorkingInstallation(prefix: string, source: string): Promise<void> {
-    const registry = (await run(pathTo(), 'npm', 'config', 'get', 'registry')).stdout.trim();
-    await run(giveToUser(prefix), 'npm', 'install', '--global', '--prefix', prefix, '--cache', cache, '--registry', registry, source);
-    expect(sizeBytesOf(prefix)).toBeLessThanOrEqual(INSTALLED_BYTES_MAX);
-
-    const installed = join(prefix, 'lib', 'node_modules', 'quilt-swarm');
-    expect(readFileSync(join(installed, 'package.json'), 'utf8')).toBe(readFileSync(join(rootPath, 'package.json'), 'utf8'));
-    // The names of page assets and bundle chunks contain a hash that depends on the build location.
-    const withoutHash = (path: string): string => path.replace(/-[\w-]{8}\.(m?js|css)\b/, '.$1');
-    const paths = new Set(filesIn(installed).map((path) => withoutHash(relative(installed, path))));
-    expect((await sharedArchive()).files.map(({ path }) => withoutHash(path)).filter((path) => !paths.has(path))).toEqual([]);
-    const importsLibraries = "for (const name of ['ws', 'yaml', 'zod']) await import(name)";
-    await run(installed, 'node', '--input-type=module', '--eval', importsLibraries);
-
-    const { stdout } = await run(prefix, join(prefix, 'bin', 'quilt-swarm'), 'demo', '--json');
-    expect((JSON.parse(stdout) as Summary).thresholds).toHaveLength(12);
-  }
-
-  it('runs the demo from the archive', async () => {
-    await expectWorkingInstallation(pathTo('from-archive'), (await sharedArchive()).path);
-  });
-
-  it('runs the demo from a git URL', async (context) => {
-    usePrograms(context, 'git');
-    const repository = pathTo('repository');
-    copyTree(repository);
-    giveToUser(repository);
-    const git = (...args: string[]) => run(repository, 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
-    await git('init', '--quiet');
-    await git('add', '.');
-    await git('commit', '--quiet', '--message', 'all');
-    await expectWorkingInstallation(pathTo('from-git'), `git+file://${repository}`);
-  });
 });

@@ -9,6 +9,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   statSync,
@@ -153,6 +154,14 @@ export async function sharedArchive(): Promise<Packed> {
   const [{ filename, files }] = JSON.parse(readFileSync(join(folder, 'packed.json'), 'utf8'));
   return { files, path: join(folder, filename) };
 }
+
+export const INSTALLED_BYTES_MAX = 90e6;
+
+export const filesIn = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap((entry) =>
+    entry.isFile() ? join(entry.parentPath, entry.name) : [],
+  );
+export const sizeBytesOf = (folder: string): number => filesIn(folder).reduce((sum, path) => sum + statSync(path).size, 0);
 
 export interface Installation {
   /** The path of node_modules. */
