@@ -6,6 +6,7 @@
 import type { ZodType, z } from 'zod';
 import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { nearest } from '../base/suggest.ts';
 import { keyText } from '../base/yaml/problems.ts';
 import { hintForKey, keysAt, type ScenarioFinding, withOriginalSpelling } from '../base/yaml/schema-problems.ts';
 import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
@@ -268,7 +269,9 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
     const hasTables = raw.data !== undefined && selectedTableNames(raw.data).every((table) => context.tables.has(table));
     const groupTables = hasTables ? selectedTables(raw.data, context.tables) : undefined;
     const groupContext = { ...context, machine, groupTables, secretNames: context.secretReferences[name] };
-    const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, groupContext);
+    // The behavior of a group that misspells the key is not missing.
+    const isMisspelled = raw.behavior === undefined && nearest('behavior', Object.keys(raw)) !== null;
+    const behavior = kind === null || isMisspelled ? null : behaviorOfGroup(state, kind, raw, path, groupContext);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const whole = kind?.ownTest ? withOwnLoad(raw, kind, behavior?.options, path, state.findings) : written;
     const group = checkValue<RawGroup>(state, groupSchema, whole, path);
@@ -341,8 +344,11 @@ function behaviorOf(
 /** Adds the file, line, column and key to findings. Findings caused by a variable without a value are omitted. */
 function locateFindings({ substituted }: ParseState, findings: readonly ScenarioFinding[], source: YamlSource, file: string): Problem[] {
   const problems: Problem[] = [];
+  const unknownKeys = new Set(findings.filter(({ code }) => code === 'QUILT_SCENARIO_UNKNOWN_KEY').map(({ path }) => pathKey(path)));
   for (const finding of findings) {
     const { path } = finding;
+    // Below a group's unknown key, such as a misspelled behavior, no placeholder is in scope.
+    if (path[0] === 'groups' && path.length > 3 && unknownKeys.has(pathKey(path.slice(0, 3)))) continue;
     const { part, code, message, hint } = withOriginalSpelling(finding, source.spellingOf(path));
     if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
     const problem = { code, message, ...(hint === undefined ? {} : { hint }) };

@@ -30,6 +30,10 @@ import { conditionListSchema, thresholdListSchema } from '../schema.ts';
 import { addProblems, checkValue, isMapping, type KeyPath, keyFinding, type ValidationContext, valueFinding } from './schema.ts';
 import { declarationsOf, isOwnTag, splitStage } from './stage-selector.ts';
 
+const REMOVED_METRIC_HINTS: ReadonlyMap<string, string> = new Map([
+  ['http_req_failure_streak', 'remove this threshold; the default threshold broken_requests finds a request that stops working'],
+]);
+
 /** The metrics and tags that one group emits, as far as they are known. */
 export interface GroupMetrics {
   readonly group: string;
@@ -181,10 +185,11 @@ function checkSelector(
     ]);
     const ungroupedNames = [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name);
     const closest = nearest(metric, [...known]) ?? nearest(metric, ungroupedNames);
-    if (!scenarioMetrics.isIncomplete || closest !== null)
+    const removedHint = REMOVED_METRIC_HINTS.get(metric);
+    if (!scenarioMetrics.isIncomplete || closest !== null || removedHint !== undefined)
       reportError(
         `nothing in this scenario emits ${metric}`,
-        closest === null ? suggestion(metric, [...known]) : `did you mean ${closest}?`,
+        removedHint ?? (closest === null ? suggestion(metric, [...known]) : `did you mean ${closest}?`),
       );
     return null;
   }

@@ -93,3 +93,13 @@ it('does not start a run whose time limit is in QUILT_MAX_WALL', async () => {
   expect(status).toBe(104);
   expect(stderr).toContain('Did you mean QUILT_MAX_RUN_TIME?');
 });
+
+it('reports only the key of a group that misspells behavior', () => {
+  const text = http("headers: { a: '${endpoint.session}' }").replace('behavior', 'behaviour');
+  expect(parse(text)).toMatchObject({ problems: [{ key: 'groups.users.behaviour', hint: 'did you mean behavior?' }] });
+});
+
+it('says what replaces a threshold on http_req_failure_streak', () => {
+  const text = http('', 'thresholds: { http_req_failure_streak: max<3 }');
+  expect(parse(text)).toMatchObject({ problems: [{ hint: expect.stringContaining('broken_requests') }] });
+});

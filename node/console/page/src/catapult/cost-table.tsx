@@ -4,7 +4,7 @@
 import type { CostView, ProblemView } from '../../../protocol.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { Grid } from '../components/grid.tsx';
-import { displayCount, displayOffset, displayUsd } from '../state/text.ts';
+import { displayCount, displayOffset, displayText, displayUsd } from '../state/text.ts';
 
 export function CostTable({ cost }: { cost: CostView }) {
   const { vendors, totalUsd, worstUsd, usdPerHour, runMs, missing, notes } = cost;
@@ -51,8 +51,14 @@ export function LaunchProblems({ problems }: { problems: readonly ProblemView[] 
   if (problems.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Why the launch would be rejected">
-      {problems.map(({ code, message, hint }) => (
-        <li key={`${code} ${message}`} class="bad">
+      {problems.map(({ code, message, hint, line, key }) => (
+        <li key={`${code} ${line} ${key} ${message}`} class="bad">
+          {line !== null && `line ${line}: `}
+          {key !== null && (
+            <>
+              <code>{displayText(key)}</code>{' '}
+            </>
+          )}
           <UntrustedText text={message} max={300} />
           {hint !== null && (
             <p class="dim">
