@@ -221,7 +221,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
     details,
     watched,
     windowsResumed,
-    factsFlaw: factsFlaw ?? summaryFlawOf(folder),
+    factsFlaw: factsFlaw ?? summaryFlawOf(...folders),
     ...timesOf(facts, summary, aggregated),
     facts,
     types: facts.types,

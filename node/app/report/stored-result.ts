@@ -104,11 +104,12 @@ function readStoredSummary(folder: string): Summary | null {
   return isValid && stored.integrity !== undefined ? stored : null;
 }
 
-/** Says so if the folder has a summary that cannot be read, because the verdict may then differ from the run's own. */
-export const summaryFlawOf = (folder: string): string | null =>
-  existsSync(join(folder, RUN_FILES.summary)) && readStoredSummary(folder) === null
-    ? `${RUN_FILES.summary} is damaged: the run is evaluated again from its windows`
-    : null;
+/** Says so if none of the folders has a summary that can be read, because the verdict may then differ from the run's own. */
+export function summaryFlawOf(...folders: string[]): string | null {
+  if (folders.some((folder) => readStoredSummary(folder) !== null)) return null;
+  const state = folders.some((folder) => existsSync(join(folder, RUN_FILES.summary))) ? 'damaged' : 'missing';
+  return `${RUN_FILES.summary} is ${state}: the run is evaluated from its windows, without the budgets that its command may have had`;
+}
 
 /** Returns the first result that stands in one of `folders`, or else `evaluated`, which today's rules made of the windows. */
 export function storedResultOr(evaluated: Summary, ...folders: string[]): Summary {

@@ -139,7 +139,8 @@ function asFarAsRun(stage: NamedStage & { readonly plannedToMs?: number | undefi
 
 export function loadText(summary: Summary): string {
   const { run, load, stages: staged } = summary;
-  if (run.startedWallMs === null || load.groups.length === 0) return 'the load never started';
+  if (run.startedWallMs === null) return 'the load never started';
+  if (load.groups.length === 0) return 'no measurements of the load were stored';
   const groups = load.groups.map((group) => {
     const rows = staged?.rows.filter((row) => row.group === group.group) ?? [];
     const unit = rows[0]?.unit ?? 'endpoints';

@@ -131,6 +131,12 @@ describe('a stored result', () => {
     expect(unwrap(await rebuildReport(folder)).factsFlaw).toContain('summary.json is damaged');
   });
 
+  it('is named as missing, because the budgets of its command are lost with it', async () => {
+    const folder = copyOf('e9befba5');
+    rmSync(join(folder, RUN_FILES.summary));
+    expect(unwrap(await rebuildReport(folder)).factsFlaw).toMatch(/summary.json is missing.*budgets/);
+  });
+
   it('is masked in the analysis', async () => {
     const folder = copyOf('e9befba5');
     const secret = 'k7Qx9vLm2Zp4';

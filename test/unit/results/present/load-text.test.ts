@@ -72,6 +72,7 @@ it('states how much of the plan ran', () => {
   expect(loadText(summaryOf([{ load: TEN }], stopped))).toBe('10 users for 12 s of the planned 30 s');
   expect(loadText(summaryOf([{ load: RAMP, planned: 20 }], stopped))).toBe('0 → 20 users in 12 s of the planned 50 s');
   expect(loadText(summaryOf([{ load: TEN }], { t0SwarmMs: null, endSwarmMs: null, startedWallMs: null }))).toBe('the load never started');
+  expect(loadText(summaryOf([{ load: TEN }], { groups: [] }))).toBe('no measurements of the load were stored');
 });
 
 it('states the peak of a summary without stages', () => {
