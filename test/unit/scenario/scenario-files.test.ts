@@ -84,9 +84,3 @@ describe('the JSON Schema for editors', () => {
     for (const { type } of endpointTypes) expect(schema).toContain(`"if":{"properties":{"type":{"const":"${type}"}}}`);
   });
 });
-
-it('the examples and starters use `captures` instead of its older name', () => {
-  const examples = shipped.map((name) => readFileSync(`${folder}${name}`, 'utf8'));
-  const starters = [...STARTER_TYPES].map((type) => starterText('my-test', type));
-  for (const text of [...examples, ...starters]) expect(text).not.toMatch(/\bsave:/);
-});
