@@ -60,6 +60,9 @@ async function read(parts: readonly Uint8Array[]) {
   return { run: run.value, analysis: analyzeRun(run.value, run.value.details) };
 }
 
+/** The folder has no summary, so that the windows of each test are evaluated. */
+const NO_SUMMARY = { text: expect.stringContaining('summary.json is missing'), fromMs: null, toMs: null };
+
 const records = recordsOf('a');
 const { run, analysis: baseline } = await read(records);
 
@@ -67,7 +70,7 @@ describe('the analysis', () => {
   it('reports what failed, in which meetings, and when the generator was busy', () => {
     const span = { fromMs: 3000, toMs: 5000 };
     expect(baseline).toMatchObject({
-      missing: [],
+      missing: [NO_SUMMARY],
       failures: {
         byCause: [{ name: 'reset', target: 6 }],
         byRegion: [{ name: 'eu', target: 6 }],
@@ -144,7 +147,7 @@ describe('the analysis', () => {
     ['other nodes', recordsOf('b')],
     ['the same node', recordsOf('a', -HOUR_MS)],
   ])('ignores another run of %s', async (_title, others) => {
-    const missing = [{ text: 'ignored because they belong to another run: 10 windows', fromMs: null, toMs: null }];
+    const missing = [NO_SUMMARY, { text: 'ignored because they belong to another run: 10 windows', fromMs: null, toMs: null }];
     expect((await read([...others, ...records])).analysis).toEqual({ ...baseline, missing });
   });
 
@@ -153,7 +156,7 @@ describe('the analysis', () => {
     [-3000, 'the clock of anna jumped back by 3'],
   ])('counts measurements from a clock that was off by %d ms, and reports it', async (clockOffsetMs, text) => {
     const { missing, summary, timeline } = (await read([...records.slice(0, 6), ...recordsOf('a', clockOffsetMs).slice(6)])).analysis;
-    expect(missing[0]?.text).toContain(text);
+    expect(missing[1]?.text).toContain(text);
     expect(summary.integrity.windows).toBe(10);
     expect(timeline.atMs.at(-1)).toBeLessThan(10_000);
   });
