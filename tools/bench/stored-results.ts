@@ -19,7 +19,7 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
 export const PUBLISHED: readonly string[] = Object.values(SECTIONS).flat();
 
 const ROOT = join(import.meta.dirname, '../..');
-const PRODUCT_PATHS = ['node', 'scenarios', 'package.json', 'package-lock.json', 'tools/build.ts'];
+const PRODUCT_PATHS = ['node', 'scenarios', 'package.json', 'package-lock.json', 'tools/build.ts', 'tools/build-packages.ts'];
 
 export interface StoredResult {
   readonly flags: string;
