@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { isMapping, type Mapping } from '../../scenario/validate/schema.ts';
 import { readJson } from './run-metadata.ts';
 import { ISOLATED_END_REASONS } from './stored-run.ts';
 import { findInvalidSummaryField } from './summary-validation.ts';
@@ -54,13 +55,9 @@ const SECTIONS: Readonly<Record<keyof Summary, 'closed' | 'measured' | 'analysis
 /** The fields that say what a row of a list is about. */
 const ROW_KEYS = ['category', 'metric', 'tags', 'group', 'name', 'type', 'stream', 'node', 'label', 'value', 'transport'];
 
-type Fields = Readonly<Record<string, unknown>>;
-
-const isFields = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
-
 /** A list keeps its rows and their order. A row is completed only from the one row that is about the same thing. */
 function completedRows(stored: readonly unknown[], measured: readonly unknown[]): unknown[] {
-  const keyOf = (row: unknown): string => (isFields(row) ? JSON.stringify(ROW_KEYS.map((key) => row[key])) : '');
+  const keyOf = (row: unknown): string => (isMapping(row) ? JSON.stringify(ROW_KEYS.map((key) => row[key])) : '');
   const [storedByKey, measuredByKey] = [Map.groupBy(stored, keyOf), Map.groupBy(measured, keyOf)];
   return stored.map((row) => {
     const matches = measuredByKey.get(keyOf(row));
@@ -72,11 +69,11 @@ function completedRows(stored: readonly unknown[], measured: readonly unknown[])
 function completed(stored: unknown, measured: unknown): unknown {
   if (stored === undefined) return measured;
   if (Array.isArray(stored) && Array.isArray(measured)) return completedRows(stored, measured);
-  if (!isFields(stored) || !isFields(measured)) return stored;
+  if (!isMapping(stored) || !isMapping(measured)) return stored;
   return { ...stored, ...Object.fromEntries(Object.entries(measured).map(([key, value]) => [key, completed(stored[key], value)])) };
 }
 
-const sectionsOf = (summary: Summary, kind: 'measured' | 'analysis'): Fields =>
+const sectionsOf = (summary: Summary, kind: 'measured' | 'analysis'): Mapping =>
   Object.fromEntries(Object.entries(summary).filter(([name]) => SECTIONS[name as keyof Summary] === kind));
 
 const faultOutcomesOf = ({ faults }: Summary): unknown => faults?.plays.map(({ impact }) => impact?.outcome);
